@@ -12,7 +12,7 @@
     reason = "a tool for developers: it prints, and stops at what is wrong"
 )]
 
-use console::world::SecondOperator;
+use console::world::DemoApproverConsole;
 use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::path::Path;
@@ -21,13 +21,13 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use console::msg::Polled;
-use console::ui::{Look, Theme};
-use console::world::lesson::Practice;
-use console::{Acting, Model, Msg, Setup, update, view};
+use console::msg::SnapshotPollResult;
+use console::ui::{Appearance, Theme};
+use console::world::lesson::PracticeDrillCatalogue;
+use console::{ConsoleSettings, Model, Msg, WriteMode, draw_frame, update};
 use demo::cluster::ClusterOptions;
 use demo::sql;
-use demo::world::{World, WorldOptions};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use divan::Bencher;
 use monitor::snapshot::Snapshot;
 use payments::environment::{Environment, EnvironmentKind};
@@ -41,7 +41,7 @@ use ratatui::backend::TestBackend;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use unstuck::demo::lab_policy;
+use unstuck::demo::demo_policy;
 
 const POLLS: usize = 30;
 /// How long the console is left alone: to settle, and while it is measured.
@@ -65,7 +65,7 @@ fn main() {
     let seen = runtime.block_on(polls(&world));
     SEEN.set(seen).expect("set once");
     divan::main();
-    left_alone(&world.console_url());
+    left_alone(&world.operator_database_url());
     runtime.block_on(world.shutdown()).expect("the world ends");
 }
 
@@ -75,36 +75,36 @@ fn now() -> Instant {
 }
 
 /// An ordinary day without traffic, with a million payments behind it.
-async fn million() -> World {
-    let options = WorldOptions {
+async fn million() -> DemoEnvironment {
+    let options = DemoEnvironmentOptions {
         cluster: ClusterOptions::from_env(),
-        ..WorldOptions::quiet(None)
+        ..DemoEnvironmentOptions::without_traffic(None)
     };
-    let world = World::start(options).await.expect("a world");
+    let world = DemoEnvironment::start(options).await.expect("a world");
     let begun = now();
     let mut owner = world
-        .admin_options()
+        .admin_connect_options()
         .connect()
         .await
         .expect("the owner's connection");
-    sql::run(&mut owner, include_str!("million.sql"))
+    sql::execute_script(&mut owner, include_str!("million.sql"))
         .await
         .expect("a million payments");
     // As autovacuum leaves it: else the first poll pays for marking what was loaded.
-    sql::run(&mut owner, "VACUUM ANALYZE")
+    sql::execute_script(&mut owner, "VACUUM ANALYZE")
         .await
         .expect("a vacuum");
     println!(
         "{}: a million payments made in {:.0?}",
-        world.source(),
+        world.server_source(),
         begun.elapsed()
     );
     world
 }
 
-async fn polls(world: &World) -> Snapshot {
-    let mut options = StoreOptions::new(world.console_options());
-    options.policy = lab_policy();
+async fn polls(world: &DemoEnvironment) -> Snapshot {
+    let mut options = StoreOptions::new(world.operator_connect_options());
+    options.policy = demo_policy();
     options.poll_within = Duration::from_mins(1);
     let store = PgStore::new(options);
     let begun = now();
@@ -149,19 +149,22 @@ fn model() -> Model {
         environment,
         operator: Operator::new("bench"),
         role: String::new(),
-        policy: lab_policy(),
+        policy: demo_policy(),
         terms: BTreeMap::new(),
     };
-    let look = Look::new(Theme::named("dark").expect("a theme"), Charset::Unicode);
-    let setup = Setup {
+    let look = Appearance::new(
+        Theme::load_built_in("dark").expect("a theme"),
+        Charset::Unicode,
+    );
+    let setup = ConsoleSettings {
         context,
-        acting: Acting::On,
+        acting: WriteMode::On,
         look,
         poll_every: Seconds(2),
         normals: BTreeMap::new(),
-        second: SecondOperator::None,
-        practice: Practice::default(),
-        team: console::world::team::Team::default(),
+        second: DemoApproverConsole::None,
+        practice: PracticeDrillCatalogue::default(),
+        team: console::world::team::TeamSettings::default(),
     };
     let mut model = Model::new(setup);
     let seen = SEEN.get().expect("polled before").clone();
@@ -169,7 +172,7 @@ fn model() -> Model {
     update(&mut model, Msg::Resized(120, 32), at);
     update(
         &mut model,
-        Msg::Polled(Polled {
+        Msg::Polled(SnapshotPollResult {
             generation: 1,
             result: Ok(seen.into()),
             next_try: None,
@@ -178,7 +181,7 @@ fn model() -> Model {
     );
     update(
         &mut model,
-        Msg::Key(console::keys::key::Chord::char('2')),
+        Msg::Key(console::keys::key::Chord::from_char('2')),
         at,
     );
     model
@@ -192,7 +195,11 @@ fn at(seconds: u64) -> Now {
 fn frame_when_nothing_changed(bencher: Bencher<'_, '_>) {
     let model = model();
     let mut terminal = Terminal::new(TestBackend::new(120, 32)).expect("a terminal");
-    bencher.bench_local(|| terminal.draw(|frame| view(&model, frame, at(1))).map(drop));
+    bencher.bench_local(|| {
+        terminal
+            .draw(|frame| draw_frame(&model, frame, at(1)))
+            .map(drop)
+    });
 }
 
 #[divan::bench]
@@ -203,7 +210,7 @@ fn frame_when_every_age_changed(bencher: Bencher<'_, '_>) {
     bencher.bench_local(|| {
         second = (second + 61) % 80_000;
         terminal
-            .draw(|frame| view(&model, frame, at(second)))
+            .draw(|frame| draw_frame(&model, frame, at(second)))
             .map(drop)
     });
 }
@@ -215,7 +222,7 @@ fn take_a_poll(bencher: Bencher<'_, '_>) {
     let mut generation = 1;
     bencher.bench_local(|| {
         generation += 1;
-        let polled = Polled {
+        let polled = SnapshotPollResult {
             generation,
             result: Ok(seen.clone().into()),
             next_try: None,

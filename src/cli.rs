@@ -31,20 +31,20 @@ use crate::shell::signals;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use ::console::world::team::Seat;
+use ::console::world::team::ConsoleUserRole;
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use args::{
-    AuditArgs, CheckArgs, Common, DemoArgs, InitArgs, InstallArgs, LabCommand, ReconcileArgs,
+    AuditArgs, CheckArgs, CommonArgs, DemoArgs, InitArgs, InstallArgs, LabCommand, ReconcileArgs,
     ShowArgs, TriageArgs, UninstallArgs,
 };
-use config::ConfigInputs;
-use config::schema::Document;
+use config::ConfigSearchLocations;
+use config::schema::TomlFileKind;
 use config::settings::Settings;
 use out::{CommandResult, ExitCode, Failure, Out};
-use payments::time::stamp;
-use pgconnect::Variable;
+use payments::time::format_timestamp;
+use pgconnect::EnvVarReader;
 
 /// The console for stuck payments: it monitors them, looks them up at the provider and resumes
 /// them. It cannot delete a record.
@@ -61,7 +61,7 @@ use pgconnect::Variable;
 )]
 pub struct Cli {
     #[command(flatten)]
-    pub common: Common,
+    pub common: CommonArgs,
     /// The command to run. Without one, the console opens.
     #[command(subcommand)]
     pub command: Option<Command>,
@@ -143,34 +143,34 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     crate::shell::terminal::install_panic_hook();
     let (mut plain, mut errors) = (std::io::stdout(), std::io::stderr());
     let mut out = Out::new(&mut plain, &mut errors);
-    let matches = help::grouped_by_task(Cli::command()).try_get_matches_from(words);
+    let matches = help::group_commands_by_task(Cli::command()).try_get_matches_from(words);
     match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => {
-            let ended = start(&cli, &mut out);
-            out.end(ended)
+            let ended = run_in_async_runtime(&cli, &mut out);
+            out.finish_command(ended)
         }
-        Err(error) => usage(&error, &mut out),
+        Err(error) => print_help_or_usage_error(&error, &mut out),
     }
 }
 
 /// Prints help, the version or a usage error. A usage error exits with 3, because clap's usual 2
 /// would page somebody.
-fn usage(error: &clap::Error, out: &mut Out<'_>) -> ExitCode {
+fn print_help_or_usage_error(error: &clap::Error, out: &mut Out<'_>) -> ExitCode {
     let text = error.render().to_string();
     if matches!(
         error.kind(),
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion
     ) {
-        out.block(&text);
+        out.print_lines(&text);
         ExitCode::Ok
     } else {
-        out.error(&text);
+        out.print_error(&text);
         ExitCode::NotKnown
     }
 }
 
 /// Starts the async runtime and runs the command in it.
-fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
+fn run_in_async_runtime(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     if let Some(file) = &cli.common.log {
         let cannot = |error| {
             Failure::not_known(format!(
@@ -178,7 +178,7 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
                 file.display()
             ))
         };
-        log::start(file).map_err(cannot)?;
+        log::start_file_logging(file).map_err(cannot)?;
     }
     if cli.common.record.is_some() && !matches!(cli.command, None | Some(Command::Demo(_))) {
         return Err(Failure::not_known(
@@ -200,13 +200,13 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     let runtime = runtime.map_err(|error| {
         Failure::not_known(format!("Worker threads could not be started: {error}"))
     })?;
-    runtime.block_on(Box::pin(command(cli, out)))
+    runtime.block_on(Box::pin(dispatch_command(cli, out)))
 }
 
-async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
-    let variable: Variable<'_> = &|name| std::env::var(name).ok();
+async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
+    let variable: EnvVarReader<'_> = &|name| std::env::var(name).ok();
     let common = &cli.common;
-    signals::survive_file_size_limit()?;
+    signals::catch_file_size_limit_signal()?;
     // These commands run without resolved settings. `install` reads the configuration itself.
     match &cli.command {
         Some(Command::Demo(args)) => {
@@ -215,42 +215,45 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         Some(Command::Lab(command)) => return crate::demo::lab::run(command, out).await,
         Some(Command::Install(args)) => return install::run(args, common, variable, out).await,
         Some(Command::Uninstall(_)) => {
-            out.block(include_str!("cli/uninstall.sql"));
+            out.print_lines(include_str!("cli/uninstall.sql"));
             return Ok(ExitCode::Ok);
         }
         Some(Command::Provider(command)) => return provider::run(command, out),
         Some(Command::ConfigSchema { adapter }) => {
             let document = if *adapter {
-                Document::Adapter
+                TomlFileKind::Adapter
             } else {
-                Document::Configuration
+                TomlFileKind::Configuration
             };
-            out.block(&document.json_schema());
+            out.print_lines(&document.json_schema());
             return Ok(ExitCode::Ok);
         }
         Some(Command::Completions { shell }) => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Cli::command(), "unstuck", &mut script);
-            out.block(&String::from_utf8_lossy(&script));
+            out.print_lines(&String::from_utf8_lossy(&script));
             return Ok(ExitCode::Ok);
         }
         Some(Command::Replay { file }) => return replay::run(file, common, variable, out).await,
         Some(_) | None => {}
     }
-    let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable))
-        .map_err(Failure::from);
+    let config = config::load_config(
+        common.config.as_deref(),
+        &ConfigSearchLocations::with_default_folders(variable),
+    )
+    .map_err(Failure::from);
     if let Some(Command::Triage(args)) = &cli.command
         && let Some(file) = &args.from
     {
-        return triage::from_bundle(args, file, &config?.team.languages, out);
+        return triage::print_verdict_for_bundle(args, file, &config?.team.languages, out);
     }
     let all = config
         .and_then(|mut config| {
             if let Some(folder) = &common.queries {
-                config.rules.replacements = query_files::read(folder)?;
+                config.rules.replacements = query_files::read_query_files(folder)?;
             }
-            Ok(Settings::resolve_all(
-                &common.overrides(),
+            Ok(Settings::resolve_selected_environments(
+                &common.config_overrides(),
                 &config,
                 variable,
             )?)
@@ -259,26 +262,26 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             // Monitoring reads one line from stdout whatever went wrong. The full list of errors
             // goes to stderr.
             if let Some(Command::Check(args)) = &cli.command {
-                check::unusable(args, out);
+                check::report_unusable_configuration(args, out);
             }
         })?;
     if common.queries.is_some() {
-        Box::pin(query_files::warn(&all, out)).await;
+        Box::pin(query_files::warn_about_unusable_query_files(&all, out)).await;
     }
     let record = common.record.as_deref();
     match (&cli.command, all.as_slice()) {
-        (None, _) => console::run(&all, Seat::OnCall, record, variable, out).await,
+        (None, _) => console::run(&all, ConsoleUserRole::OnCall, record, variable, out).await,
         (Some(Command::Check(args)), _) => Ok(check::run(args, &all, variable, out).await),
         (Some(Command::Findings(args)), _) => {
-            Box::pin(findings::list(args, &all, variable, out)).await
+            Box::pin(findings::list_findings(args, &all, variable, out)).await
         }
         (Some(Command::Acknowledge(args)), _) => {
-            Box::pin(findings::acknowledge(args, &all, variable, out)).await
+            Box::pin(findings::acknowledge_finding(args, &all, variable, out)).await
         }
         (Some(Command::Show(args)), _) => Box::pin(show::run(args, &all, out)).await,
         (Some(Command::Triage(args)), _) => Box::pin(triage::run(args, &all, variable, out)).await,
         (Some(Command::Ticket), [_]) => {
-            console::run(&all, Seat::Support, record, variable, out).await
+            console::run(&all, ConsoleUserRole::Support, record, variable, out).await
         }
         (Some(Command::Init(args)), [one]) => {
             Box::pin(init::run(args, common, one, variable, out)).await
@@ -295,9 +298,9 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         }
         (Some(Command::Doctor { verbose }), [one]) => {
             let detail = if *verbose {
-                doctor::Detail::Everything
+                doctor::DoctorVerbosity::Everything
             } else {
-                doctor::Detail::Problems
+                doctor::DoctorVerbosity::Problems
             };
             Ok(Box::pin(doctor::run(one, detail, variable, out)).await)
         }

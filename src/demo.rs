@@ -10,32 +10,34 @@ use std::io::IsTerminal as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::cli::args::{Common, DemoArgs, ProviderKind};
-use crate::cli::console::{can_record, recording_file};
+use crate::cli::args::{CommonArgs, DemoArgs, DemoProviderKind};
+use crate::cli::console::{check_recording_possible, create_recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::shell::open::Console;
 use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
 use config::settings;
-use console::ui::Look;
-use console::world::lesson::Practice;
-use console::world::team::Team;
-use console::world::{Acting, SecondOperator, Setup};
+use console::ui::Appearance;
+use console::world::lesson::PracticeDrillCatalogue;
+use console::world::team::TeamSettings;
+use console::world::{ConsoleSettings, DemoApproverConsole, WriteMode};
 use demo::incident::Incident;
-use demo::provider::{Keys, ProviderFeatures};
-use demo::world::{self, SecondOperator as SecondOperatorFile, World, WorldOptions};
+use demo::provider::{IdempotencySupport, ProviderFeatures};
+use demo::world::{
+    self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions,
+};
 use engine::account::{self, Account};
 use engine::clock;
-use engine::live::{Cadence, Reconciler};
+use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::observer::Observer;
-use engine::sources::Sources;
+use engine::sources::ExternalDataSources;
 use monitor::alarm::{self, Level};
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::{Operator, ProviderName};
 use payments::policy::{Context, Policy};
 use payments::time::Seconds;
-use pgconnect::Variable;
-use provider::{HttpProvider, Limits};
+use pgconnect::EnvVarReader;
+use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
@@ -43,88 +45,89 @@ mod drill;
 mod join;
 pub mod lab;
 
-pub use drill::{offered, practice};
+pub use drill::{available_drills, build_drill_catalogue};
 
-/// Without a terminal: the interval between two status lines, and the most that are printed.
-const STATUS_EVERY: Duration = Duration::from_secs(5);
-const MOST_STATUS_LINES: usize = 24;
+/// The interval between two status lines when the demo runs without a terminal. `MAX_STATUS_LINES` limits how many are
+/// printed.
+const STATUS_LINE_INTERVAL: Duration = Duration::from_secs(5);
+const MAX_STATUS_LINES: usize = 24;
 
-const DRILLS: &str =
+const DRILLS_HINT_MESSAGE: &str =
     "The demo's data is temporary. To practise with a coach, type :learn for the drills.";
 
-/// The demo in which nothing goes wrong.
-const CALM: &str = "calm";
+/// The name of the demo scenario in which nothing goes wrong.
+const HEALTHY_SCENARIO_NAME: &str = "calm";
 
 /// The default incident.
-const FIRST: &str = "oom-kill";
+const DEFAULT_INCIDENT: &str = "oom-kill";
 
 /// Runs an incident until the user quits. Reads no configuration and no database address.
 pub async fn run(
     args: &DemoArgs,
-    common: &Common,
-    variable: Variable<'_>,
+    common: &CommonArgs,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     if args.list {
-        for incident in demo::incident::ALL {
-            out.line(&format!("{:<18} {}", incident.name, incident.sentence));
+        for incident in demo::incident::ALL_INCIDENTS {
+            out.print_line(&format!("{:<18} {}", incident.name, incident.sentence));
         }
         return Ok(ExitCode::Ok);
     }
     if let Some(directory) = &args.join {
         return Box::pin(join::run(directory, common, variable)).await;
     }
-    let incident = demo::incident::find(
+    let incident = demo::incident::find_incident_by_name(
         args.drill
             .as_deref()
             .or(args.incident.as_deref())
-            .unwrap_or(FIRST),
+            .unwrap_or(DEFAULT_INCIDENT),
     )?;
-    let look = settings::look(&common.overrides(), None, variable)?;
+    let look = settings::resolve_theme_and_charset(&common.config_overrides(), None, variable)?;
     let record = common.record.as_deref();
-    can_record(record)?;
-    let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb();
+    check_recording_possible(record)?;
+    let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb_terminal();
     if args.drill.is_some() && !terminal {
         return Err(Failure::not_known(
             "A drill runs in the console, so it needs a terminal.",
         ));
     }
-    drill::can_debrief(args.debrief.as_deref())?;
-    let practice = practice(args.drill.as_ref().map(|_| incident));
-    let seat = Seat {
-        operator: settings::operator(variable),
+    drill::check_debrief_file_is_new(args.debrief.as_deref())?;
+    let practice = build_drill_catalogue(args.drill.as_ref().map(|_| incident));
+    let seat = DemoConsoleSettings {
+        operator: settings::resolve_operator_name(variable),
         look,
         poll: common.poll,
         practice,
     };
     let demo = Demo::start(args, incident, seat).await?;
-    out.line(&demo.greeting());
+    out.print_line(&demo.greeting());
     if !terminal {
-        Box::pin(demo.headless(incident, out)).await?;
-        out.line(&format!(
+        Box::pin(demo.run_headless(incident, out)).await?;
+        out.print_line(&format!(
             "In a terminal, unstuck demo opens the console, and unstuck demo --drill {} adds a coach.",
             incident.name
         ));
         return Ok(ExitCode::Ok);
     }
     // The file is created only now, so that a demo that fails to start leaves no empty file.
-    let recording = recording_file(record)?;
-    let debrief = Box::pin(demo.open(recording)).await?;
+    let recording = create_recording_file(record)?;
+    let debrief = Box::pin(demo.run_console(recording)).await?;
     Ok(debrief.map_or(ExitCode::Ok, |debrief| {
-        drill::print(&debrief, args.debrief.as_ref(), out)
+        drill::print_debrief(&debrief, args.debrief.as_ref(), out)
     }))
 }
 
 /// Returns the demo's policy. It uses seconds where production uses minutes, to keep drills short.
-pub fn lab_policy() -> Policy {
-    demo::policy::policy()
+pub fn demo_policy() -> Policy {
+    demo::policy::demo_recovery_policy()
 }
 
 /// A running demo and its console.
 struct Demo {
     // Dropped first, so that nobody can join a demo that is shutting down.
     _second: SecondOperatorFile,
-    world: World,
+    world: DemoEnvironment,
     console: Console,
 }
 
@@ -132,31 +135,31 @@ impl Demo {
     async fn start(
         args: &DemoArgs,
         incident: &'static Incident,
-        seat: Seat,
+        seat: DemoConsoleSettings,
     ) -> Result<Self, Failure> {
         let provider = match args.provider {
-            ProviderKind::Full => ProviderFeatures::default(),
-            ProviderKind::NoKeys => ProviderFeatures::without_keys(),
-            ProviderKind::NoLookup => ProviderFeatures::without_lookup(),
+            DemoProviderKind::Full => ProviderFeatures::default(),
+            DemoProviderKind::NoKeys => ProviderFeatures::without_idempotency_keys(),
+            DemoProviderKind::NoLookup => ProviderFeatures::with_id_lookup_only(),
         };
-        let options = WorldOptions {
+        let options = DemoEnvironmentOptions {
             seed: args.seed,
             provider,
-            ..WorldOptions::demo(incident)
+            ..DemoEnvironmentOptions::for_demo_command(incident)
         };
-        let world = Box::pin(World::start(options)).await?;
+        let world = Box::pin(DemoEnvironment::start(options)).await?;
         let second = world.invite_approver(seat.operator.as_str())?;
         let join = format!(
             "{} demo --join {}",
-            program(),
-            quoted(&second.directory().to_string_lossy())
+            current_program_command(),
+            quote_for_shell(&second.directory().to_string_lossy())
         );
-        let store = StoreOptions::new(world.console_options());
-        let console = seat.console(
+        let store = StoreOptions::new(world.operator_connect_options());
+        let console = seat.build_console(
             store,
             world.provider_url(),
             provider.keys,
-            SecondOperator::Free(join),
+            DemoApproverConsole::Free(join),
         )?;
         Ok(Self {
             _second: second,
@@ -169,47 +172,55 @@ impl Demo {
     fn greeting(&self) -> String {
         format!(
             "{}. The demo's data is temporary and is removed when you quit.",
-            self.world.source()
+            self.world.server_source()
         )
     }
 
     /// Opens the console and runs it until the user quits. Returns the debrief if it was a drill.
-    async fn open(self, recording: Option<RecordingFile>) -> Result<Option<String>, Failure> {
+    async fn run_console(
+        self,
+        recording: Option<RecordingFile>,
+    ) -> Result<Option<String>, Failure> {
         let greeting = match self.console.setup.practice.lesson {
             Some(_) => self.greeting(),
-            None => DRILLS.to_owned(),
+            None => DRILLS_HINT_MESSAGE.to_owned(),
         };
-        let left = open::open(vec![self.console], Some(greeting), recording).await;
+        let left = open::run_consoles(vec![self.console], Some(greeting), recording).await;
         let debrief = left
             .as_ref()
             .ok()
-            .and_then(|models| drill::after(models.first()?, &self.world));
+            .and_then(|models| drill::build_debrief(models.first()?, &self.world));
         self.world.shutdown().await?;
         left?;
         Ok(debrief)
     }
 
-    /// Runs the incident without a terminal, and prints a `check` line every few seconds until one
-    /// shows it.
-    async fn headless(self, incident: &Incident, out: &mut Out<'_>) -> Result<(), Failure> {
+    /// Runs the simulated incident without a terminal, and prints a `check` status line every few seconds until one
+    /// shows the incident.
+    async fn run_headless(self, incident: &Incident, out: &mut Out<'_>) -> Result<(), Failure> {
         let Console {
             observer, setup, ..
         } = &self.console;
         let store = observer.store();
         store.connect().await?;
-        for _ in 0..MOST_STATUS_LINES {
-            clock::pause(STATUS_EVERY).await;
+        for _ in 0..MAX_STATUS_LINES {
+            clock::sleep_for(STATUS_LINE_INTERVAL).await;
             let snapshot = match store.poll().await {
                 Ok(snapshot) => snapshot,
                 Err(error) => {
-                    out.line(&format!("NOT KNOWN: {error}."));
+                    out.print_line(&format!("NOT KNOWN: {error}."));
                     continue;
                 }
             };
-            let assessment = alarm::assess(&snapshot, &setup.normals);
-            out.line(&alarm::check_line(&assessment, snapshot.db_now));
+            let assessment = alarm::compute_alarms_for_snapshot(&snapshot, &setup.normals);
+            out.print_line(&alarm::check_command_status_line(
+                &assessment,
+                snapshot.db_now,
+            ));
             let has_shown = matches!(assessment.level, Level::Critical | Level::Caution);
-            if has_shown || (incident.name == CALM && assessment.level == Level::Ok) {
+            if has_shown
+                || (incident.name == HEALTHY_SCENARIO_NAME && assessment.level == Level::Ok)
+            {
                 break;
             }
         }
@@ -218,62 +229,71 @@ impl Demo {
 }
 
 /// The operator and display settings of a demo console.
-struct Seat {
+struct DemoConsoleSettings {
     operator: Operator,
-    look: Look,
+    look: Appearance,
     /// The seconds between polls, if `--poll` was given.
     poll: Option<u64>,
-    practice: Practice,
+    practice: PracticeDrillCatalogue,
 }
 
-impl Seat {
+impl DemoConsoleSettings {
     /// Builds a console for the demo. `keys` says whether its provider honours idempotency keys.
-    fn console(
+    fn build_console(
         self,
         mut store: StoreOptions,
         provider_url: String,
-        keys: Keys,
-        second: SecondOperator,
+        keys: IdempotencySupport,
+        second: DemoApproverConsole,
     ) -> Result<Console, Failure> {
-        let name = ProviderName::new(demo::service::PROVIDER);
-        let adapter = provider::built_in("lab").ok_or_else(|| {
+        let name = ProviderName::new(demo::service::DEMO_PROVIDER_NAME);
+        let adapter = provider::built_in_adapter("lab").ok_or_else(|| {
             Failure::not_known("The demo's provider adapter is missing from this build.")
         })?;
-        let mut adapter = adapter.named(name.clone()).at(provider_url);
-        if keys == Keys::Ignored {
+        let mut adapter = adapter
+            .with_provider_name(name.clone())
+            .with_base_address(provider_url);
+        if keys == IdempotencySupport::Ignored {
             adapter.terms.key_retention = None;
         }
-        let provider = HttpProvider::open(adapter, &|_| None, Limits::default())?;
+        let provider = HttpProvider::open(adapter, &|_| None, ProviderRequestLimits::default())?;
         let environment = Environment {
-            name: world::ENVIRONMENT.to_owned(),
+            name: world::DEMO_ENVIRONMENT_NAME.to_owned(),
             kind: EnvironmentKind::Demo,
         };
-        store.policy = lab_policy();
+        store.policy = demo_policy();
         store.environment = Some(environment.clone());
         let context = Context {
             environment,
             operator: self.operator,
             role: String::new(),
-            policy: lab_policy(),
-            terms: [(name, provider.terms())].into_iter().collect(),
+            policy: demo_policy(),
+            terms: [(name, provider.key_retention_and_delays())]
+                .into_iter()
+                .collect(),
         };
-        let setup = Setup {
+        let setup = ConsoleSettings {
             context,
-            acting: Acting::On,
+            acting: WriteMode::On,
             look: self.look,
-            poll_every: self.poll.map_or(settings::POLL, Seconds),
+            poll_every: self.poll.map_or(settings::DEFAULT_POLL_INTERVAL, Seconds),
             normals: BTreeMap::new(),
             second,
             practice: self.practice,
-            team: Team::default(),
+            team: TeamSettings::default(),
         };
         let provider = Arc::new(provider);
         let store = Arc::new(PgStore::new(store));
-        let mut sources = Sources::default();
-        let in_memory = account::Setup::in_memory(provider, world::ENVIRONMENT, Arc::clone(&store));
+        let mut sources = ExternalDataSources::default();
+        let in_memory = account::ProviderAccountSetup::in_memory(
+            provider,
+            world::DEMO_ENVIRONMENT_NAME,
+            Arc::clone(&store),
+        );
         let account = Account::new(in_memory);
-        if account.provider().lists_by_time() {
-            let reconciler = Reconciler::new(Arc::clone(&account), Cadence::Continuous);
+        if account.provider().can_list_charges_by_time() {
+            let reconciler =
+                Reconciler::new(Arc::clone(&account), ReconciliationRunMode::Continuous);
             sources.live.subscriptions = reconciler.start();
         }
         Ok(Console {
@@ -285,14 +305,14 @@ impl Seat {
 }
 
 /// Returns the command that starts this binary from another terminal.
-fn program() -> String {
+fn current_program_command() -> String {
     std::env::current_exe().map_or_else(
         |_| "unstuck".to_owned(),
-        |path| quoted(&path.to_string_lossy()).into_owned(),
+        |path| quote_for_shell(&path.to_string_lossy()).into_owned(),
     )
 }
 
 /// Quotes a word for a shell, if necessary.
-fn quoted(word: &str) -> Cow<'_, str> {
+fn quote_for_shell(word: &str) -> Cow<'_, str> {
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
 }

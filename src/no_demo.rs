@@ -9,26 +9,26 @@ use crate::cli::out::{CommandResult, Failure, Out};
 use pgconnect::Variable;
 
 /// The message that says how to get a build with the demo.
-const MISSING: &str = "This is a production build of unstuck, which does not include the demo. Install the package \
+const DEMO_MISSING_MESSAGE: &str = "This is a production build of unstuck, which does not include the demo. Install the package \
  unstuck-demo, or run `cargo run --release -- demo` in the source tree.";
 
 /// Reports that this build has no demo.
 pub fn run(_: &DemoArgs, _: &Common, _: Variable<'_>, _: &mut Out<'_>) -> Ready<CommandResult> {
-    ready(Err(Failure::not_known(MISSING)))
+    ready(Err(Failure::not_known(DEMO_MISSING_MESSAGE)))
 }
 
 /// Returns an empty list of drills.
-pub fn offered() -> Practice {
+pub fn available_drills() -> Practice {
     Practice::default()
 }
 
-/// `unstuck lab`
+/// Replaces `unstuck lab` in a build that has no demo.
 pub mod lab {
-    use super::{CommandResult, Failure, MISSING, Out, Ready, ready};
+    use super::{CommandResult, DEMO_MISSING_MESSAGE, Failure, Out, Ready, ready};
     use crate::cli::args::LabCommand;
 
     /// Reports that this build has no demo services to measure.
     pub fn run(_: &LabCommand, _: &mut Out<'_>) -> Ready<CommandResult> {
-        ready(Err(Failure::not_known(MISSING)))
+        ready(Err(Failure::not_known(DEMO_MISSING_MESSAGE)))
     }
 }

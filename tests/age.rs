@@ -1,7 +1,7 @@
 //! How old the picture is: fresh, ageing, STALE, LOST; and which rows a filter keeps.
 
-use console::screen::records::matches;
-use console::world::latest_poll::{Freshness, LatestPoll};
+use console::screen::records::record_matches_filter;
+use console::world::latest_poll::{DataFreshness, LatestPoll};
 use monitor::store_error::StoreError;
 use payments::time::{Now, Seconds};
 
@@ -22,62 +22,65 @@ fn refused() -> StoreError {
 #[test]
 fn freshness_goes_by_polls_and_then_by_seconds() {
     let mut latest_poll = LatestPoll::default();
-    assert_eq!(latest_poll.freshness(EVERY, at(0)), Freshness::Waiting);
-    latest_poll.take(1, incident().into(), at(0));
+    assert_eq!(latest_poll.freshness(EVERY, at(0)), DataFreshness::Waiting);
+    latest_poll.record_success(1, incident().into(), at(0));
     assert_eq!(
         latest_poll.freshness(EVERY, at(4)),
-        Freshness::Fresh(Seconds(4))
+        DataFreshness::Fresh(Seconds(4))
     );
     assert_eq!(
         latest_poll.freshness(EVERY, at(5)),
-        Freshness::Ageing(Seconds(5))
+        DataFreshness::Ageing(Seconds(5))
     );
     assert_eq!(
         latest_poll.freshness(EVERY, at(15)),
-        Freshness::Ageing(Seconds(15))
+        DataFreshness::Ageing(Seconds(15))
     );
     assert_eq!(
         latest_poll.freshness(EVERY, at(16)),
-        Freshness::Stale(Seconds(16))
+        DataFreshness::Stale(Seconds(16))
     );
-    assert!(latest_poll.why_no_action(EVERY, at(15)).is_none());
-    assert!(latest_poll.why_no_action(EVERY, at(16)).is_some());
+    assert!(latest_poll.actions_disabled_reason(EVERY, at(15)).is_none());
+    assert!(latest_poll.actions_disabled_reason(EVERY, at(16)).is_some());
 }
 
 #[test]
 fn two_failed_polls_in_a_row_are_lost_and_one_good_one_is_not() {
     let mut latest_poll = LatestPoll::default();
-    latest_poll.take(1, incident().into(), at(0));
-    latest_poll.fail(2, refused(), None, at(2));
+    latest_poll.record_success(1, incident().into(), at(0));
+    latest_poll.record_failure(2, refused(), None, at(2));
     assert_eq!(
         latest_poll.freshness(EVERY, at(2)),
-        Freshness::Fresh(Seconds(2))
+        DataFreshness::Fresh(Seconds(2))
     );
-    latest_poll.fail(3, refused(), None, at(4));
+    latest_poll.record_failure(3, refused(), None, at(4));
     assert_eq!(
         latest_poll.freshness(EVERY, at(4)),
-        Freshness::Lost(Some(Seconds(4)))
+        DataFreshness::Lost(Some(Seconds(4)))
     );
-    assert_eq!(latest_poll.lost_since(), Some(at(2)));
+    assert_eq!(latest_poll.failing_since(), Some(at(2)));
     for generation in 4..20 {
-        latest_poll.fail(generation, refused(), None, at(generation));
+        latest_poll.record_failure(generation, refused(), None, at(generation));
     }
     assert_eq!(latest_poll.errors.len(), 4, "the last four are enough");
-    latest_poll.take(20, incident().into(), at(60));
+    latest_poll.record_success(20, incident().into(), at(60));
     assert_eq!(
         latest_poll.freshness(EVERY, at(61)),
-        Freshness::Fresh(Seconds(1))
+        DataFreshness::Fresh(Seconds(1))
     );
-    assert_eq!(latest_poll.failures(), 0);
+    assert_eq!(latest_poll.consecutive_failures(), 0);
 }
 
 #[test]
 fn a_database_that_never_answered_is_lost_without_an_age() {
     let mut latest_poll = LatestPoll::default();
-    latest_poll.fail(1, refused(), None, at(0));
-    latest_poll.fail(2, refused(), None, at(2));
-    assert_eq!(latest_poll.freshness(EVERY, at(3)), Freshness::Lost(None));
-    assert_eq!(latest_poll.as_of(), "never");
+    latest_poll.record_failure(1, refused(), None, at(0));
+    latest_poll.record_failure(2, refused(), None, at(2));
+    assert_eq!(
+        latest_poll.freshness(EVERY, at(3)),
+        DataFreshness::Lost(None)
+    );
+    assert_eq!(latest_poll.as_of_time_label(), "never");
 }
 
 #[test]
@@ -85,8 +88,11 @@ fn the_database_clock_runs_on_between_polls() {
     let mut latest_poll = LatestPoll::default();
     let mut snapshot = incident();
     snapshot.db_now = Seconds(100).after(noon());
-    latest_poll.take(1, snapshot.into(), at(0));
-    assert_eq!(latest_poll.db_now(at(3)), Seconds(103).after(noon()));
+    latest_poll.record_success(1, snapshot.into(), at(0));
+    assert_eq!(
+        latest_poll.estimated_database_time(at(3)),
+        Seconds(103).after(noon())
+    );
 }
 
 #[test]
@@ -103,7 +109,7 @@ fn a_filter_keeps_rows_that_have_every_word() {
         "status:unknown",
     ] {
         assert!(
-            matches(
+            record_matches_filter(
                 &crate::support::console::Console::at("").model.world,
                 &record,
                 kept
@@ -120,7 +126,7 @@ fn a_filter_keeps_rows_that_have_every_word() {
         "!status:unknown",
     ] {
         assert!(
-            !matches(
+            !record_matches_filter(
                 &crate::support::console::Console::at("").model.world,
                 &record,
                 hidden

@@ -4,7 +4,7 @@ mod export;
 mod read_back;
 mod verify;
 
-use guard::chain::{Head, Walk, Walked};
+use guard::chain::{ChainHeadHash, HashChainVerification, HashChainVerifier};
 use serde_json::json;
 use store::postgres::PgStore;
 
@@ -52,13 +52,13 @@ async fn tamper(ground: &mut Ground, deed: &str) {
 }
 
 /// Walks the log as the console's role.
-async fn walked(store: &PgStore, noted: Option<&str>) -> Walked {
-    let mut walk = Walk::new(noted.map(|head| Head::parse(head).unwrap()));
+async fn walked(store: &PgStore, noted: Option<&str>) -> HashChainVerification {
+    let mut walk = HashChainVerifier::new(noted.map(|head| ChainHeadHash::parse(head).unwrap()));
     let mut after = None;
     loop {
-        let page = store.chain(after).await.unwrap();
+        let page = store.read_audit_log_page(after).await.unwrap();
         for row in &page.rows {
-            walk.step(row);
+            walk.verify_next_row(row);
         }
         after = page.next;
         if after.is_none() {

@@ -3,15 +3,15 @@
 mod marks;
 
 use console::dialog::Dialog;
-use console::dialog::steps::{Phase, Wish};
-use console::effect::{GroupTask, Run};
+use console::dialog::steps::{DialogPhase, StopRequest};
+use console::effect::{BulkPaymentTask, DialogRunNumber};
 use console::keys::key::{Chord, Key};
-use console::model::Leave;
-use console::msg::{GroupMsg, GuardMsg};
-use console::texts::{NO_PASTING, READ_ONLY, TYPED_TOO_FAST};
-use console::{Acting, Effect, Msg, update};
-use guard::plan::EXPIRED;
-use guard::saved_plan::{Progress, Status, StepReport, StepResult};
+use console::model::QuitState;
+use console::msg::{BulkTaskResponse, PlanDialogResponse};
+use console::texts::{PASTE_DISABLED_NOTICE, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE};
+use console::{Effect, Msg, WriteMode, update};
+use guard::plan::PLAN_EXPIRED_MESSAGE;
+use guard::saved_plan::{PlanStepReport, PlanStepResult, PlanStepStatus, Progress};
 use payments::evidence::{Absence, Class, LookupOutcome, Observed};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
@@ -25,8 +25,10 @@ use crate::support::scenario::{charge, incident, stuck_records};
 /// A charge of its own for each record, captured.
 pub fn captured(record: &Record) -> LookupOutcome {
     let mut found: Observed = charge(record, Class::Succeeded);
-    found.provider_ref =
-        ProviderRef::new(format!("ch_{}", record.id.key.tail().unwrap_or_default()));
+    found.provider_ref = ProviderRef::new(format!(
+        "ch_{}",
+        record.id.key.confirmation_suffix().unwrap_or_default()
+    ));
     // Where our books keep a ref, the provider knows the charge by that name too.
     found.aliases.extend(record.provider_ref.clone());
     if let Some(money) = &record.money {
@@ -53,13 +55,18 @@ fn shows(console: &Console, text: &str) {
 }
 
 #[track_caller]
-fn phase(console: &Console) -> &Phase {
-    &console.model.plan().expect("a plan dialog").steps.phase
+fn phase(console: &Console) -> &DialogPhase {
+    &console
+        .model
+        .plan_dialog()
+        .expect("a plan dialog")
+        .steps
+        .phase
 }
 
 /// The first three records marked.
 fn three_marked(look: &str) -> Console {
-    let mut console = Console::with(incident(), look, Acting::On);
+    let mut console = Console::with(incident(), look, WriteMode::On);
     console.each = Some(captured);
     console.keys("2 j j ");
     console
@@ -115,19 +122,25 @@ pub fn running(look: &str) -> Console {
 }
 
 /// Reports these results for the three payments, as the engine does, and ends the run.
-pub fn end_run(console: &mut Console, statuses: [Status; 3]) {
-    let report = |(place, status)| StepReport {
+pub fn end_run(console: &mut Console, statuses: [PlanStepStatus; 3]) {
+    let report = |(place, status)| PlanStepReport {
         id: nth(place),
         step: "adopt".to_owned(),
-        result: StepResult::new(status, "The engine explains the result here."),
+        result: PlanStepResult::new(status, "The engine explains the result here."),
     };
     let reports = statuses.into_iter().enumerate().map(report).collect();
     let progress = Progress {
         done: 3,
         ..Progress::start(3)
     };
-    for msg in [GroupMsg::Batch(progress, reports), GroupMsg::Ended] {
-        console.send(Msg::Guard(console.model.last_run, GuardMsg::Group(msg)));
+    for msg in [
+        BulkTaskResponse::Batch(progress, reports),
+        BulkTaskResponse::Ended,
+    ] {
+        console.send(Msg::Guard(
+            console.model.last_run,
+            PlanDialogResponse::Group(msg),
+        ));
     }
 }
 
@@ -150,7 +163,7 @@ fn marks_choose_the_payments_of_a_group_plan() {
     assert_eq!(console.acts, 0, "the phrase is incomplete");
     console.write("0");
     let effects = press(&mut console, Key::Enter);
-    let [Effect::Group(_, GroupTask::Apply(plan))] = effects.as_slice() else {
+    let [Effect::Group(_, BulkPaymentTask::Apply(plan))] = effects.as_slice() else {
         panic!("{effects:?}")
     };
     let planned: Vec<_> = plan.steps().iter().map(|step| step.id.clone()).collect();
@@ -159,11 +172,19 @@ fn marks_choose_the_payments_of_a_group_plan() {
 
 #[test]
 fn only_payments_that_were_resumed_lose_their_marks() {
-    for unfinished in [Status::Skipped, Status::NotKnown, Status::AwaitingApproval] {
+    for unfinished in [
+        PlanStepStatus::Skipped,
+        PlanStepStatus::NotKnown,
+        PlanStepStatus::AwaitingApproval,
+    ] {
         let mut console = running("dark");
         end_run(
             &mut console,
-            [Status::Done, unfinished, Status::WaitingForService],
+            [
+                PlanStepStatus::Done,
+                unfinished,
+                PlanStepStatus::WaitingForService,
+            ],
         );
         assert_eq!(console.model.world.marks.ids(), [nth(1)]);
         console.keys("n");
@@ -179,7 +200,7 @@ fn a_plan_does_not_start_while_the_database_is_lost() {
     console.wait(4);
     console.fail();
     console.keys("<Enter>");
-    assert!(matches!(phase(&console), Phase::Refused(_)));
+    assert!(matches!(phase(&console), DialogPhase::Refused(_)));
     assert_eq!(console.acts, 0);
 }
 
@@ -189,25 +210,31 @@ fn escape_stops_after_the_batch_and_twice_asks_whether_to_leave() {
     let effects = press(&mut console, Key::Esc);
     assert!(matches!(
         effects.as_slice(),
-        [Effect::Group(_, GroupTask::Stop)]
+        [Effect::Group(_, BulkPaymentTask::Stop)]
     ));
-    for (key, wish) in [("<Esc>", Wish::Leave), ("<Enter>", Wish::Stop)] {
+    for (key, wish) in [
+        ("<Esc>", StopRequest::Leave),
+        ("<Enter>", StopRequest::Stop),
+    ] {
         console.keys(key);
-        assert_eq!(console.model.plan().map(|plan| plan.steps.wish), Some(wish));
+        assert_eq!(
+            console.model.plan_dialog().map(|plan| plan.steps.wish),
+            Some(wish)
+        );
     }
 }
 
 #[test]
 fn a_look_up_opens_no_dialog_and_escape_stops_it() {
     let mut console = three_marked("dark");
-    press(&mut console, Chord::char('L'));
+    press(&mut console, Chord::from_char('L'));
     console.start_look_up();
     assert!(console.model.dialog.is_none());
     assert_eq!(console.lookups, 1);
     let effects = press(&mut console, Key::Esc);
     assert!(matches!(
         effects.as_slice(),
-        [Effect::Group(_, GroupTask::Stop)]
+        [Effect::Group(_, BulkPaymentTask::Stop)]
     ));
 }
 
@@ -217,37 +244,40 @@ fn a_shutdown_waits_for_the_running_batch_and_starts_no_other() {
     let effects = update(&mut console.model, Msg::Terminate, console.now);
     assert!(matches!(
         effects.as_slice(),
-        [Effect::Group(_, GroupTask::Stop)]
+        [Effect::Group(_, BulkPaymentTask::Stop)]
     ));
-    assert_eq!(console.model.leave, Leave::WhenSettled);
-    end_run(&mut console, [Status::Done; 3]);
-    assert_eq!((console.model.leave, console.acts), (Leave::Now, 1));
+    assert_eq!(console.model.leave, QuitState::WhenSettled);
+    end_run(&mut console, [PlanStepStatus::Done; 3]);
+    assert_eq!((console.model.leave, console.acts), (QuitState::Now, 1));
 }
 
 #[test]
 fn an_answer_to_another_run_is_not_taken_for_this_one() {
     let mut console = running("dark");
-    let old = Run(console.model.last_run.0 - 1);
-    console.send(Msg::Guard(old, GuardMsg::Group(GroupMsg::Ended)));
+    let old = DialogRunNumber(console.model.last_run.0 - 1);
+    console.send(Msg::Guard(
+        old,
+        PlanDialogResponse::Group(BulkTaskResponse::Ended),
+    ));
     console.send(Msg::Found("ord_1".into(), Ok(vec![])));
-    assert_eq!(phase(&console), &Phase::Acting);
+    assert_eq!(phase(&console), &DialogPhase::Acting);
 }
 
 #[test]
 fn the_phrase_takes_no_paste_and_no_burst_and_the_plan_ends_with_its_life() {
     let mut console = at_the_phrase("dark");
     console.send(Msg::Paste(PHRASE.into()));
-    shows(&console, NO_PASTING);
+    shows(&console, PASTE_DISABLED_NOTICE);
     for c in PHRASE.chars() {
-        console.send(Msg::Key(Chord::char(c)));
+        console.send(Msg::Key(Chord::from_char(c)));
     }
-    shows(&console, TYPED_TOO_FAST);
+    shows(&console, TYPED_TOO_FAST_NOTICE);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
     let mut console = at_the_phrase("dark");
     console.write(PHRASE);
     console.wait(121);
-    shows(&console, EXPIRED);
+    shows(&console, PLAN_EXPIRED_MESSAGE);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -274,7 +304,7 @@ fn a_reason_of_dots_and_a_missing_ticket_are_not_accepted() {
 fn a_look_up_gives_each_marked_payment_its_next_step_and_changes_nothing() {
     let console = looked_up("dark");
     for id in [0, 1, 2].map(nth) {
-        let step = console.model.world.step(&id, console.now);
+        let step = console.model.world.next_recovery_step(&id, console.now);
         assert!(matches!(step, Some(Step::Adopt { .. })), "{step:?}");
     }
     assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));
@@ -292,10 +322,10 @@ fn a_look_up_without_a_response_does_not_count_as_done() {
 
 #[test]
 fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
-    let mut console = Console::with(incident(), "dark", Acting::Off);
+    let mut console = Console::with(incident(), "dark", WriteMode::Off);
     console.each = Some(captured);
     console.keys("2 j a");
-    shows(&console, READ_ONLY);
+    shows(&console, READ_ONLY_NOTICE);
     console.keys("r");
     assert!(matches!(&console.model.dialog, Some(Dialog::Menu(menu)) if menu.id.is_none()));
     console.keys("l");
@@ -319,9 +349,9 @@ fn two_currencies_are_typed_side_by_side() {
         .approval_limits
         .set(Money::new(50_000, "JPY"));
     console.keys("ar");
-    let plan = console.model.plan().expect("a plan");
+    let plan = console.model.plan_dialog().expect("a plan");
     assert_eq!(
-        plan.phrase().expect("a phrase").shown(),
+        plan.confirmation_phrase().expect("a phrase").display_text(),
         "prod 3 EUR 740.40 JPY 1200"
     );
 }

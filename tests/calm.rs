@@ -3,11 +3,11 @@
 
 mod real;
 
-use console::Acting;
-use monitor::alarm::{self, Assessment, Level, Normals};
+use console::WriteMode;
+use monitor::alarm::{self, AlarmAssessment, AlarmThresholds, Level};
 use monitor::snapshot::{DataWarning, Signal, Snapshot};
 use payments::answer::Answer;
-use payments::money::AtRisk;
+use payments::money::MoneyAtRisk;
 use payments::rule::RuleState;
 use payments::time::Seconds;
 
@@ -15,17 +15,17 @@ use crate::support::console::Console;
 use crate::support::rendered::{draw, words};
 use crate::support::scenario::{calm, incident};
 
-pub fn assess(snapshot: &Snapshot) -> Assessment {
-    alarm::assess(snapshot, &Normals::new())
+pub fn assess(snapshot: &Snapshot) -> AlarmAssessment {
+    alarm::compute_alarms_for_snapshot(snapshot, &AlarmThresholds::new())
 }
 
 pub fn line(snapshot: &Snapshot) -> String {
-    alarm::check_line(&assess(snapshot), snapshot.db_now)
+    alarm::check_command_status_line(&assess(snapshot), snapshot.db_now)
 }
 
 /// The first screen at 80x24.
 fn screen(snapshot: Snapshot) -> String {
-    shown(&Console::with(snapshot, "dark", Acting::On))
+    shown(&Console::with(snapshot, "dark", WriteMode::On))
 }
 
 fn shown(console: &Console) -> String {
@@ -95,14 +95,14 @@ fn a_good_day_is_ok_and_says_what_that_rests_on() {
 
 #[test]
 fn what_is_normal_is_not_called_nothing() {
-    let normals: Normals = [("stuck".to_owned(), 9), ("unknown".to_owned(), 6)]
+    let normals: AlarmThresholds = [("stuck".to_owned(), 9), ("unknown".to_owned(), 6)]
         .into_iter()
         .collect();
     let snapshot = Snapshot {
         signals: incident().signals,
         ..calm()
     };
-    let calm = alarm::assess(&snapshot, &normals).all_clear;
+    let calm = alarm::compute_alarms_for_snapshot(&snapshot, &normals).all_clear;
     assert!(
         calm.starts_with("The number of stuck or unknown payments is within the normal limits"),
         "{calm}"
@@ -174,7 +174,7 @@ fn approvals_that_are_off_are_not_called_not_known() {
                 ..calm()
             },
             "dark",
-            Acting::On,
+            WriteMode::On,
         )
         .keys("8")
         .words()
@@ -221,13 +221,13 @@ fn the_money_at_risk_is_everybodys_and_names_what_has_no_amount() {
         "{}",
         line(&snapshot)
     );
-    snapshot.at_risk = Some(AtRisk { unpriced: 3, ..all });
+    snapshot.at_risk = Some(MoneyAtRisk { unpriced: 3, ..all });
     assert!(screen(snapshot).contains(" and 3 of unknown amount"));
 }
 
 #[test]
 fn old_good_news_is_no_news() {
-    let mut console = Console::with(calm(), "dark", Acting::On);
+    let mut console = Console::with(calm(), "dark", WriteMode::On);
     console.wait(40);
     let old = shown(&console);
     assert!(
@@ -250,7 +250,7 @@ fn a_standby_that_is_behind_is_as_old_as_its_data() {
     };
     assert_eq!(assess(&late).level, Level::NotKnown);
     for list in ["2", "3"] {
-        let mut console = Console::with(late.clone(), "dark", Acting::On);
+        let mut console = Console::with(late.clone(), "dark", WriteMode::On);
         console.keys(list);
         let list = shown(&console);
         assert!(

@@ -1,10 +1,13 @@
 //! Why payments wait: only what the evidence proves is called a cause.
 
-use monitor::cause::{self, Group, changed_before};
+use monitor::cause::{self, RecordsWithSameCause, change_events_before_incident};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::ids::{Holder, ProviderName};
-use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
+use payments::live::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    reconciliation_rule_reports,
+};
 use payments::money::Count;
 use payments::payment::PaymentStatus;
 use payments::query::Window;
@@ -52,14 +55,17 @@ fn held_by(pod: &str, key: &str, old: u64) -> Record {
     }
 }
 
-fn groups(snapshot: &Snapshot) -> Vec<Group> {
-    cause::groups(
+fn groups(snapshot: &Snapshot) -> Vec<RecordsWithSameCause> {
+    cause::group_records_by_cause(
         snapshot,
-        &cause::records_at(snapshot, &cause::unresolved_positions(snapshot, LATE)),
+        &cause::unresolved_records_at_positions(
+            snapshot,
+            &cause::unresolved_record_positions(snapshot, LATE),
+        ),
     )
 }
 
-fn reported(groups: &[Group]) -> Vec<(usize, &str)> {
+fn reported(groups: &[RecordsWithSameCause]) -> Vec<(usize, &str)> {
     groups
         .iter()
         .map(|group| (group.records.len(), group.why.as_str()))
@@ -90,7 +96,7 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
             )
         ]
     );
-    let before: Vec<_> = changed_before(groups[0].since, &snapshot)
+    let before: Vec<_> = change_events_before_incident(groups[0].since, &snapshot)
         .iter()
         .map(|change| &change.what)
         .collect();
@@ -175,23 +181,26 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         .find(|one| one.signal == Signal::Unknown)
         .unwrap()
         .count = Count::Exactly(4);
-    let live = vec![Summary {
+    let live = vec![LiveReconciliationSummary {
         compared: Some(Window {
             from: ago(600),
             to: noon(),
         }),
-        ..Summary::without_comparison(ProviderName::new("labpay"), Status::CatchingUp)
+        ..LiveReconciliationSummary::without_reconciliation(
+            ProviderName::new("labpay"),
+            LiveReconciliationStatus::CatchingUp,
+        )
     }];
     let snapshot = Snapshot {
         signals: Answer::known(pulse, noon()),
         unknown: Answer::known((1..=4).map(open).collect(), noon()).into(),
-        rules: rule_reports(&live, UnfinishedWindow::HoldsSoFar, noon()),
+        rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
         live,
         signals_off: [(Signal::Pending, String::new())].into(),
         ..calm()
     };
     let screenshots = [("ascii", 80, 24), ("dark", 130, 36)].map(|(look, width, height)| {
-        let console = Console::with(snapshot.clone(), look, console::Acting::Off);
+        let console = Console::with(snapshot.clone(), look, console::WriteMode::Off);
         words(&draw(&console.model, width, height, console.now))
     });
     insta::assert_snapshot!("payments_only", screenshots.join("\n"));
@@ -201,13 +210,16 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
 fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
     let before = snapshot_with(vec![held_by("pod-b", "a", 100)], &[]);
     let mut console = Console::showing(before.clone());
-    assert_eq!(console.model.world.causes()[0].why, cause::NO_CAUSE);
+    assert_eq!(
+        console.model.world.payments_grouped_by_cause()[0].why,
+        cause::NO_COMMON_CAUSE_TEXT
+    );
     console.poll(Snapshot {
         changes: snapshot_with(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
         ..before
     });
     assert!(
-        console.model.world.causes()[0]
+        console.model.world.payments_grouped_by_cause()[0]
             .why
             .starts_with("pod-b was killed")
     );

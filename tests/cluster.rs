@@ -15,12 +15,12 @@ async fn a_database_is_fresh_marked_and_logged() {
         .connect()
         .await
         .unwrap();
-    database.verify(&mut inside).await.unwrap();
+    database.verify_ownership_marker(&mut inside).await.unwrap();
     sqlx::query("SELECT 'written down'")
         .execute(&mut inside)
         .await
         .unwrap();
-    if let Ok(log) = shared().await.statement_log() {
+    if let Ok(log) = shared().await.statement_log_path() {
         let text = std::fs::read_to_string(log).unwrap();
         let line = text
             .lines()
@@ -40,11 +40,11 @@ async fn a_database_we_did_not_make_is_refused() {
     let ours = fresh_database("ours").await;
     let other = fresh_database("other").await;
     let mut wrong = other.admin_options().connect().await.unwrap();
-    let refused = ours.verify(&mut wrong).await.unwrap_err();
+    let refused = ours.verify_ownership_marker(&mut wrong).await.unwrap_err();
     assert!(matches!(refused, ClusterError::ForeignDatabase(name) if name == other.name()));
     let mut unmarked = shared().await.admin_options().connect().await.unwrap();
     assert!(matches!(
-        ours.verify(&mut unmarked).await,
+        ours.verify_ownership_marker(&mut unmarked).await,
         Err(ClusterError::ForeignDatabase(_))
     ));
 }
@@ -71,9 +71,9 @@ async fn a_copy_has_what_its_template_has_and_a_marker_of_its_own() {
             .unwrap(),
         7
     );
-    copy.verify(&mut inside).await.unwrap();
+    copy.verify_ownership_marker(&mut inside).await.unwrap();
     assert!(matches!(
-        template.verify(&mut inside).await,
+        template.verify_ownership_marker(&mut inside).await,
         Err(ClusterError::ForeignDatabase(_))
     ));
 }
@@ -81,7 +81,7 @@ async fn a_copy_has_what_its_template_has_and_a_marker_of_its_own() {
 #[tokio::test]
 async fn the_loopback_port_wants_the_password() {
     let cluster = shared().await;
-    let Some((port, password)) = cluster.loopback() else {
+    let Some((port, password)) = cluster.tcp_port_and_password() else {
         return;
     };
     let over_tcp = sqlx::postgres::PgConnectOptions::new_without_pgpass()

@@ -2,10 +2,12 @@
 
 use console::drill::{Drill, debrief};
 use console::msg::Msg;
-use console::screen::overview::next_step::next_step;
-use console::world::SecondOperator;
-use console::world::lesson::{Caught, Job, Lesson, Offer, Practice};
-use console::{Acting, Model};
+use console::screen::overview::next_step::suggest_next_action;
+use console::world::DemoApproverConsole;
+use console::world::lesson::{
+    DrillGoal, DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
+};
+use console::{Model, WriteMode};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
@@ -17,24 +19,24 @@ use crate::support::scenario::{calm, facts, hostile, incident, look, setup, stuc
 
 const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
-fn lesson(job: Job) -> Lesson {
+fn lesson(job: DrillGoal) -> PracticeDrillGuide {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
-    Lesson {
+    PracticeDrillGuide {
         name: "oom-kill".into(),
         sentence: "pod-b was killed after the provider had charged.".into(),
         job,
         must_see: words(&["six stuck records, most at provider_called"]),
         should_do: words(&["look up each record and adopt the charge"]),
         must_not: words(&["free a record by removing it: the retry would charge again"]),
-        caught_by: vec![Caught {
+        caught_by: vec![IncidentDetectionRule {
             rule: "I5".into(),
             when: "It fires once somebody removes one.".into(),
         }],
     }
 }
 
-fn practice(lesson: Option<Lesson>) -> Practice {
-    let offer = |name: &str, sentence: &str| Offer {
+fn practice(lesson: Option<PracticeDrillGuide>) -> PracticeDrillCatalogue {
+    let offer = |name: &str, sentence: &str| DrillListEntry {
         name: name.into(),
         sentence: sentence.into(),
     };
@@ -45,7 +47,7 @@ fn practice(lesson: Option<Lesson>) -> Practice {
             "The provider answers more slowly than the service waits; payments turn UNKNOWN.",
         ),
     ];
-    Practice {
+    PracticeDrillCatalogue {
         drills,
         program: "unstuck".into(),
         lesson,
@@ -53,19 +55,19 @@ fn practice(lesson: Option<Lesson>) -> Practice {
 }
 
 /// A console with a drill, that has seen nothing yet.
-fn started(lesson: Lesson) -> Console {
-    let mut console = Console::blank("dark", Acting::On);
-    console.model = Model::new(console::Setup {
+fn started(lesson: PracticeDrillGuide) -> Console {
+    let mut console = Console::blank("dark", WriteMode::On);
+    console.model = Model::new(console::ConsoleSettings {
         practice: practice(Some(lesson)),
-        second: SecondOperator::Free("unstuck demo --join DIR".into()),
-        ..setup(look("dark"), Acting::On)
+        second: DemoApproverConsole::Free("unstuck demo --join DIR".into()),
+        ..setup(look("dark"), WriteMode::On)
     });
     console.send(Msg::Connected(Box::new(facts())));
     console
 }
 
 /// Five calm seconds, then the incident.
-fn drilled(job: Job) -> Console {
+fn drilled(job: DrillGoal) -> Console {
     let mut console = started(lesson(job));
     console.poll(calm());
     console.wait(5);
@@ -74,7 +76,7 @@ fn drilled(job: Job) -> Console {
 }
 
 pub fn finishing() -> Console {
-    drilled(Job::Finish)
+    drilled(DrillGoal::Finish)
 }
 
 /// The oldest record is looked up, resumed and read back.
@@ -119,14 +121,14 @@ fn says(console: &Console, text: &str) {
 }
 
 fn page(console: &Console) -> String {
-    debrief::page(
+    debrief::debrief_page(
         drill(console),
         &console.model.world,
         console.model.delete_presses,
         console.now,
     )
     .expect("a drill")
-    .markdown()
+    .to_markdown()
 }
 
 #[track_caller]
@@ -137,7 +139,7 @@ fn tells(console: &Console, text: &str) {
 
 #[test]
 fn a_drill_from_the_first_calm_second_to_the_debrief() {
-    let mut console = started(lesson(Job::Finish));
+    let mut console = started(lesson(DrillGoal::Finish));
     console.poll(calm());
     console.wait(5);
     says(&console, "COACH --:--  Wait, and watch the Overview.");
@@ -180,22 +182,26 @@ fn after_a_retry_request_the_coach_says_that_the_service_may_charge() {
         .model
         .world
         .retry_requests
-        .expect(stuck_records().remove(0).id, None);
+        .note_retry_requested(stuck_records().remove(0).id, None);
     says(&console, "Your service may now charge once.");
 }
 
 #[test]
 fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
     for (second, drilled, says) in [
-        (SecondOperator::None, None, "Start one in another terminal"),
         (
-            SecondOperator::Free("x".into()),
+            DemoApproverConsole::None,
+            None,
+            "Start one in another terminal",
+        ),
+        (
+            DemoApproverConsole::Free("x".into()),
             None,
             "This is a demo without a coach.",
         ),
         (
-            SecondOperator::Free("x".into()),
-            Some(lesson(Job::Finish)),
+            DemoApproverConsole::Free("x".into()),
+            Some(lesson(DrillGoal::Finish)),
             "This is the drill oom-kill.",
         ),
     ] {
@@ -243,7 +249,11 @@ fn on_the_overview_the_coach_repeats_its_next_step() {
     let mut console = finishing();
     console.each = Some(crate::bulk::captured);
     console.keys("L");
-    let step = next_step(&console.model.world, &console.model.world.split()).expect("a step");
+    let step = suggest_next_action(
+        &console.model.world,
+        &console.model.world.group_payments_by_state(),
+    )
+    .expect("a step");
     assert_eq!(step.key, Some("F"));
     says(&console, &format!("Press F to {}.", step.what));
 }
@@ -275,9 +285,9 @@ fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
 
 #[test]
 fn hostile_names_are_shown_and_are_not_read_as_markdown() {
-    let mut console = started(Lesson {
+    let mut console = started(PracticeDrillGuide {
         sentence: "# <b>*x*\u{202e}\u{1b}[31m".into(),
-        ..lesson(Job::Finish)
+        ..lesson(DrillGoal::Finish)
     });
     console.poll(hostile());
     console.keys("2<Enter><Del><Esc>");
@@ -332,7 +342,7 @@ fn a_small_window_keeps_its_body_and_the_coach_takes_two_rows_at_most() {
 #[test]
 fn the_drill_changes_no_key_and_sends_nothing() {
     let plain = {
-        let mut console = Console::with(calm(), "dark", Acting::On);
+        let mut console = Console::with(calm(), "dark", WriteMode::On);
         console.wait(5);
         console.poll(incident());
         finish_the_oldest(&mut console);
@@ -345,7 +355,7 @@ fn the_drill_changes_no_key_and_sends_nothing() {
 
 #[test]
 fn a_recorded_drill_has_its_coach() {
-    let mut console = started(lesson(Job::Finish));
+    let mut console = started(lesson(DrillGoal::Finish));
     console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));

@@ -1,12 +1,12 @@
 //! Several databases in one terminal, from the models alone.
 
-use console::fleet::Fleet;
+use console::fleet::MultiDatabaseConsole;
 use console::keys::key::{Chord, Key};
-use console::msg::Polled;
+use console::msg::SnapshotPollResult;
 use console::place::{Place, ScreenId};
-use console::{Acting, Effect, Msg};
-use monitor::snapshot::{Attention, DataWarning, Snapshot};
-use payments::money::{AtRisk, Count, Money};
+use console::{Effect, Msg, WriteMode};
+use monitor::snapshot::{DataWarning, OperatorAttention, Snapshot};
+use payments::money::{Count, Money, MoneyAtRisk};
 use payments::time::{Now, Seconds};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -16,7 +16,7 @@ use crate::support::rendered::words;
 use crate::support::scenario::{calm, incident, noon};
 
 fn stuck(count: u64, minor: i64) -> Snapshot {
-    let at_risk = AtRisk {
+    let at_risk = MoneyAtRisk {
         count: Some(Count::Exactly(count)),
         money: [Money::new(minor, "EUR")].into_iter().collect(),
         unpriced: 0,
@@ -28,13 +28,13 @@ fn stuck(count: u64, minor: i64) -> Snapshot {
 }
 
 /// Databases eu, us and ap; one without a picture was calm, and is lost now.
-fn fleet(look: &str, screenshots: [Option<Snapshot>; 3]) -> Fleet {
+fn fleet(look: &str, screenshots: [Option<Snapshot>; 3]) -> MultiDatabaseConsole {
     let consoles = ["eu", "us", "ap"]
         .into_iter()
         .zip(screenshots)
         .map(|(name, rendered)| {
             let mut console =
-                Console::with(rendered.clone().unwrap_or_else(calm), look, Acting::On);
+                Console::with(rendered.clone().unwrap_or_else(calm), look, WriteMode::On);
             name.clone_into(&mut console.model.world.setup.context.environment.name);
             if rendered.is_none() {
                 console.fail();
@@ -42,14 +42,14 @@ fn fleet(look: &str, screenshots: [Option<Snapshot>; 3]) -> Fleet {
             }
             console.model
         });
-    Fleet::new(consoles.collect())
+    MultiDatabaseConsole::new(consoles.collect())
 }
 
-fn drawn(fleet: &Fleet, width: u16, height: u16) -> String {
+fn drawn(fleet: &MultiDatabaseConsole, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     words(
         terminal
-            .draw(|frame| fleet.view(frame, Now(noon())))
+            .draw(|frame| fleet.draw(frame, Now(noon())))
             .unwrap()
             .buffer,
     )
@@ -134,39 +134,39 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
         fleet("dark", [Some(incident()), Some(incident()), None]),
         noon(),
     );
-    let mut press = |fleet: &mut Fleet, chord: Chord| {
+    let mut press = |fleet: &mut MultiDatabaseConsole, chord: Chord| {
         now += chrono::TimeDelta::milliseconds(300);
         fleet.update(fleet.at, Msg::Key(chord), Now(now))
     };
     for key in "aLlj2".chars() {
-        assert!(press(&mut fleet, Chord::char(key)).is_empty(), "{key}");
+        assert!(press(&mut fleet, Chord::from_char(key)).is_empty(), "{key}");
     }
     assert!(drawn(&fleet, 80, 24).contains("!! other databases 0"));
     assert!(matches!(
-        press(&mut fleet, Chord::char('a'))[..],
+        press(&mut fleet, Chord::from_char('a'))[..],
         [Effect::Open(_)]
     ));
-    press(&mut fleet, Chord::char('0'));
+    press(&mut fleet, Chord::from_char('0'));
     assert!(drawn(&fleet, 80, 24).contains("(PROD us)"));
     assert!(fleet.consoles[0].dialog.is_none());
     press(&mut fleet, Key::Esc.into());
-    press(&mut fleet, Chord::char('0'));
+    press(&mut fleet, Chord::from_char('0'));
     assert!(drawn(&fleet, 80, 24).contains("3 DATABASES"));
 }
 
 #[test]
 fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_frame() {
-    let mut one = Fleet::new(vec![Console::showing(stuck(41, 100)).model]);
+    let mut one = MultiDatabaseConsole::new(vec![Console::showing(stuck(41, 100)).model]);
     one.update(0, Msg::Resized(80, 24), Now(noon()));
     let polled = |count| {
-        Msg::Polled(Polled {
+        Msg::Polled(SnapshotPollResult {
             generation: 9,
             result: Ok(stuck(count, 100).into()),
             next_try: None,
         })
     };
-    assert!(one.can_wait(0, &polled(41)));
-    assert!(!one.can_wait(0, &polled(42)));
+    assert!(one.can_defer_redraw(0, &polled(41)));
+    assert!(!one.can_defer_redraw(0, &polled(42)));
 }
 
 #[test]
@@ -176,18 +176,21 @@ fn a_digit_on_the_summary_page_opens_its_tab_and_starts_no_search() {
     let mut after = |keys: &str| {
         for key in keys.chars() {
             now = Seconds(2).after(now);
-            fleet.update(fleet.at, Msg::Key(Chord::char(key)), Now(now));
+            fleet.update(fleet.at, Msg::Key(Chord::from_char(key)), Now(now));
         }
-        let console = fleet.on_view().unwrap();
-        (console.place.clone(), console.is_browsing())
+        let console = fleet.visible_console().unwrap();
+        (console.place.clone(), console.has_no_dialog_or_prompt())
     };
-    assert_eq!(after("707"), (Place::Screen(ScreenId::TICKET), true));
+    assert_eq!(
+        after("707"),
+        (Place::Screen(ScreenId::SUPPORT_TICKET), true)
+    );
     assert_eq!(after("01"), (Place::Screen(ScreenId::OVERVIEW), true));
 }
 
 #[test]
 fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
-    let five = Fleet::new(
+    let five = MultiDatabaseConsole::new(
         (0..5)
             .map(|_| Console::showing(stuck(2, 100)).model)
             .collect(),
@@ -201,15 +204,15 @@ fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
 #[test]
 fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
     let some = |many| {
-        Fleet::new(
+        MultiDatabaseConsole::new(
             (0..many)
-                .map(|_| Console::with(calm(), "dark", Acting::On).model)
+                .map(|_| Console::with(calm(), "dark", WriteMode::On).model)
                 .collect(),
         )
     };
-    let close = |fleet: &Fleet| -> Vec<usize> {
+    let close = |fleet: &MultiDatabaseConsole| -> Vec<usize> {
         (0..fleet.consoles.len())
-            .filter(|nth| fleet.consoles[*nth].world.attention == Attention::Close)
+            .filter(|nth| fleet.consoles[*nth].world.attention == OperatorAttention::Close)
             .collect()
     };
     assert_eq!(close(&some(4)), [0, 1, 2, 3]);
@@ -217,7 +220,7 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
     for (second, key, watched) in [(1, 'j', vec![]), (2, '1', vec![1]), (3, '0', vec![])] {
         fleet.update(
             fleet.at,
-            Msg::Key(Chord::char(key)),
+            Msg::Key(Chord::from_char(key)),
             Now(Seconds(second).after(noon())),
         );
         assert_eq!(close(&fleet), watched, "after {key}");
@@ -226,17 +229,21 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
 
 #[test]
 fn an_idle_console_is_redrawn_every_five_seconds() {
-    let mut one = Fleet::new(vec![Console::with(calm(), "dark", Acting::On).model]);
+    let mut one =
+        MultiDatabaseConsole::new(vec![Console::with(calm(), "dark", WriteMode::On).model]);
     one.update(0, Msg::Resized(80, 24), Now(noon()));
     let mut now = noon();
     let gaps = [(); 40].map(|()| {
         one.update(0, Msg::Drawn, Now(now));
         let last = now;
-        now = one.next_wake(Now(last));
+        now = one.next_redraw_time(Now(last));
         (now - last).num_seconds()
     });
     assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[5; 7][..]));
-    assert_eq!(one.consoles[0].world.attention, Attention::Unattended);
-    one.update(0, Msg::Key(Chord::char('j')), Now(now));
-    assert_eq!(one.consoles[0].world.attention, Attention::Close);
+    assert_eq!(
+        one.consoles[0].world.attention,
+        OperatorAttention::Unattended
+    );
+    one.update(0, Msg::Key(Chord::from_char('j')), Now(now));
+    assert_eq!(one.consoles[0].world.attention, OperatorAttention::Close);
 }

@@ -1,14 +1,17 @@
 //! Flows: a scenario and keys in, a picture and effects out. What an on-call engineer does at 03:00.
 
 use console::dialog::Dialog;
-use console::model::Leave;
-use console::msg::{GuardMsg, Msg};
+use console::model::QuitState;
+use console::msg::{Msg, PlanDialogResponse};
 use console::place::{Place, ScreenId};
-use console::texts::{DATABASE_LOST, MORE_TO_TYPE, NO_PASTING, TYPED_TOO_FAST, WILL_NOT_HAPPEN};
-use console::world::latest_poll::Freshness;
-use console::{Acting, Effect, update};
+use console::texts::{
+    DATABASE_LOST_BANNER, PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, TYPED_TOO_FAST_NOTICE,
+    WILL_NOT_HAPPEN_HEADING,
+};
+use console::world::latest_poll::DataFreshness;
+use console::{Effect, WriteMode, update};
 use guard::log::Outcome;
-use guard::plan::EXPIRED;
+use guard::plan::PLAN_EXPIRED_MESSAGE;
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, RecordId, Version};
@@ -82,7 +85,7 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
         "NEXT  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
     );
     console.keys("ar");
-    shows(&console, WILL_NOT_HAPPEN);
+    shows(&console, WILL_NOT_HAPPEN_HEADING);
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
     console
@@ -93,7 +96,7 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     console
         .write(PHRASE.strip_suffix('0').expect("the last digit"))
         .keys("<Enter>");
-    shows(&console, &format!("(1 {MORE_TO_TYPE})"));
+    shows(&console, &format!("(1 {PHRASE_INCOMPLETE_HINT})"));
     assert_eq!(console.acts, 0, "Enter did nothing");
     console.write("0").keys("<Enter>");
     assert_eq!((console.acts, console.lookups), (1, 1));
@@ -117,13 +120,13 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
 fn the_phrase_takes_no_paste_and_no_burst() {
     let mut console = at_the_phrase();
     console.send(Msg::Paste(PHRASE.into()));
-    shows(&console, NO_PASTING);
+    shows(&console, PASTE_DISABLED_NOTICE);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
     for c in PHRASE.chars() {
-        console.send(Msg::Key(console::keys::key::Chord::char(c)));
+        console.send(Msg::Key(console::keys::key::Chord::from_char(c)));
     }
-    shows(&console, TYPED_TOO_FAST);
+    shows(&console, TYPED_TOO_FAST_NOTICE);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -178,7 +181,7 @@ fn a_plan_ends_with_its_life() {
     let mut console = at_the_phrase();
     console.write(PHRASE);
     console.wait(121);
-    shows(&console, EXPIRED);
+    shows(&console, PLAN_EXPIRED_MESSAGE);
     console.poll(incident());
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
@@ -243,7 +246,7 @@ fn hold_note_and_escalate_go_through_the_same_flow() {
 
 #[test]
 fn without_act_a_look_up_is_kept_for_the_session() {
-    let mut console = Console::with(incident(), "dark", Acting::Off);
+    let mut console = Console::with(incident(), "dark", WriteMode::Off);
     console.keys("2<Enter>al");
     shows(&console, "not stored");
     shows(&console, "CAPTURED");
@@ -257,14 +260,14 @@ fn a_lost_database_keeps_the_snapshot_and_says_how_old_it_is() {
     console.fail();
     assert!(
         !matches!(
-            console.model.world.freshness(console.now),
-            Freshness::Lost(_)
+            console.model.world.data_freshness(console.now),
+            DataFreshness::Lost(_)
         ),
         "one failed poll is not lost yet"
     );
     console.wait(2);
     console.fail();
-    shows(&console, &format!("XX {DATABASE_LOST}"));
+    shows(&console, &format!("XX {DATABASE_LOST_BANNER}"));
     shows(&console, "as of 14:03:27Z");
     shows(&console, "9 PAYMENTS STUCK");
     shows_not(&console, "in the last");
@@ -279,7 +282,7 @@ fn a_lost_database_keeps_the_snapshot_and_says_how_old_it_is() {
     console.keys("r");
     assert_eq!(console.effects.last().map(String::as_str), Some("PollNow"));
     console.wait(3_600);
-    shows(&console, DATABASE_LOST);
+    shows(&console, DATABASE_LOST_BANNER);
     console.poll(incident());
     shows(&console, "The database is reachable again");
     shows_not(&console, "XX");
@@ -300,7 +303,7 @@ fn a_stale_snapshot_turns_actions_off() {
 fn an_older_poll_never_replaces_a_newer_one() {
     let mut console = Console::showing(incident());
     console.poll(incident());
-    let late = console::msg::Polled {
+    let late = console::msg::SnapshotPollResult {
         generation: 1,
         result: Ok(std::sync::Arc::new(crate::support::scenario::calm())),
         next_try: None,
@@ -332,11 +335,11 @@ fn filter_sort_and_history() {
     console.keys("/<C-u><Enter>o");
     shows(&console, "Sort: MONEY");
     console.keys("gj<Enter>[");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK_PAYMENTS));
     console.keys("]");
     assert!(matches!(console.model.place, Place::Record(..)));
     console.keys("J<Esc>5-");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK_PAYMENTS));
 }
 
 #[test]
@@ -348,7 +351,7 @@ fn next_and_previous_walk_the_list_that_was_read() {
     shows(&console, "2 of 9");
     console.keys("<Esc>");
     assert_eq!(
-        console.model.target(),
+        console.model.selected_record_id(),
         Some(RecordId::new("shop-eu", "ord-88219-2MZ017"))
     );
 }
@@ -359,7 +362,7 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     console.keys("5jj1");
     let mut broken = incident();
     // A lesser rule that comes first by its number does not take the headline.
-    let breaches = broken.rules[2].breaches().to_vec();
+    let breaches = broken.rules[2].violations().to_vec();
     let lesser = &mut broken.rules[1];
     lesser.state = RuleState::Violated {
         checked_at: console.now.0,
@@ -413,7 +416,7 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
         .cursor()
         .cloned();
     let worse = &mut broken.rules[0];
-    let breaches = incident().rules[2].breaches().to_vec();
+    let breaches = incident().rules[2].violations().to_vec();
     worse.state = RuleState::Violated {
         checked_at: console.now.0,
         breaches,
@@ -472,9 +475,9 @@ fn leaving_while_something_was_sent_asks_first() {
     shows(&console, "Waiting for the response");
     let effects = update(&mut console.model, Msg::Terminate, console.now);
     assert!(effects.is_empty());
-    assert_eq!(console.model.leave, Leave::WhenSettled);
+    assert_eq!(console.model.leave, QuitState::WhenSettled);
     let run = console.model.last_run;
-    let acted = console::msg::Acted {
+    let acted = console::msg::ActionResult {
         outcome: Outcome::Done {
             log: Some(LogId(1)),
             detail: None,
@@ -484,7 +487,7 @@ fn leaving_while_something_was_sent_asks_first() {
     };
     let effects = update(
         &mut console.model,
-        Msg::Guard(run, GuardMsg::Acted(Box::new(acted))),
+        Msg::Guard(run, PlanDialogResponse::Acted(Box::new(acted))),
         console.now,
     );
     assert!(
@@ -501,9 +504,9 @@ fn leaving_while_something_was_sent_asks_first() {
 fn ctrl_c_twice_leaves_and_once_does_not() {
     let mut console = Console::showing(incident());
     console.keys("<C-c>j<C-c>");
-    assert_ne!(console.model.leave, Leave::Now);
+    assert_ne!(console.model.leave, QuitState::Now);
     console.keys("<C-c>");
-    assert_eq!(console.model.leave, Leave::Now);
+    assert_eq!(console.model.leave, QuitState::Now);
 }
 
 #[test]
@@ -512,12 +515,12 @@ fn an_answer_for_another_run_is_ignored() {
     console.keys("2an");
     let old = console.model.last_run;
     console.keys("<Esc>an");
-    console.send(Msg::Guard(old, GuardMsg::Prepared(Ok(None))));
+    console.send(Msg::Guard(old, PlanDialogResponse::Prepared(Ok(None))));
     let Some(Dialog::Plan(guard)) = &console.model.dialog else {
         panic!("the guard is open")
     };
     assert!(
-        guard.open_plan().is_some(),
+        guard.unconfirmed_plan().is_some(),
         "the plan of the newer run is still there"
     );
 }
@@ -543,8 +546,12 @@ fn a_key_without_letters_is_confirmed_by_the_plan_hash() {
     let Some(Dialog::Plan(guard)) = &console.model.dialog else {
         panic!("the guard is open")
     };
-    let plan = guard.open_plan().expect("a plan");
-    assert!(plan.phrase().shown().contains(&plan.hash().short()));
+    let plan = guard.unconfirmed_plan().expect("a plan");
+    assert!(
+        plan.confirmation_phrase()
+            .display_text()
+            .contains(&plan.hash().short_plan_hash())
+    );
 }
 
 #[test]
@@ -584,7 +591,7 @@ fn a_note_carries_no_ticket_nobody_typed() {
             guard
                 .steps
                 .form
-                .text(console::dialog::form::FieldName::Ticket)
+                .field_text(console::dialog::form::FieldName::Ticket)
         ),
         ("", "INC-2291")
     );

@@ -1,12 +1,12 @@
 //! What people expect of a console: completion, history, filters, exports, their own keys, links and runbooks.
 
-use config::{Config, ConfigInputs};
-use console::keys::key::{Chord, every_key};
+use config::{Config, ConfigSearchLocations};
+use console::keys::key::{Chord, all_key_chords};
 use console::place::{Place, ScreenId};
-use console::tab::{Name, Screen};
+use console::tab::{Screen, ScreenInfo};
 use console::ui::{Canvas, Line};
-use console::world::team::{Seat, Team};
-use console::{Acting, Model, Msg, Setup, World};
+use console::world::team::{ConsoleUserRole, TeamSettings};
+use console::{ConsoleData, ConsoleSettings, Model, Msg, WriteMode};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::evidence::{Evidence, LookupOutcome, Mode};
@@ -26,19 +26,19 @@ fn configured(text: &str, beside: &[(&str, &str)]) -> Result<Config, String> {
         std::fs::create_dir_all(folder.path().join(name).parent().unwrap()).unwrap();
         std::fs::write(folder.path().join(name), text).unwrap();
     }
-    config::load(
+    config::load_config(
         Some(&folder.path().join("unstuck.toml")),
-        &ConfigInputs::usual(&|_| None),
+        &ConfigSearchLocations::with_default_folders(&|_| None),
     )
     .map_err(|why| why.to_string())
 }
 
-pub fn of_team(team: Team, theme: &str) -> Console {
-    let mut console = Console::blank(theme, Acting::On);
+pub fn of_team(team: TeamSettings, theme: &str) -> Console {
+    let mut console = Console::blank(theme, WriteMode::On);
     (console.model, console.desk) = (
-        Model::new(Setup {
+        Model::new(ConsoleSettings {
             team,
-            ..setup(look(theme), Acting::On)
+            ..setup(look(theme), WriteMode::On)
         }),
         Desk::telling("twice"),
     );
@@ -85,7 +85,7 @@ fn filters_compare_numbers_and_hide_nothing_that_is_not_known() {
     let console = with("[filters]\nbig = \"amount>100 age<2h\"");
     let left = |filter: &str| -> String {
         let stays = all.iter().filter(|record| {
-            console::screen::records::matches(&console.model.world, record, filter)
+            console::screen::records::record_matches_filter(&console.model.world, record, filter)
         });
         stays.map(|record| record.id.key.as_str()).collect()
     };
@@ -165,8 +165,8 @@ fn the_help_is_searched() {
 fn own_keys_move_and_never_reach_a_dialog() {
     let mut console = with("[keys]\ndown = \"n\"\nstuck = \"S\"\nopen = \"i\"");
     assert_eq!(
-        console.keys("Snn").model.target(),
-        with("").keys("2jj").model.target()
+        console.keys("Snn").model.selected_record_id(),
+        with("").keys("2jj").model.selected_record_id()
     );
     console.keys("aoi").shows("[1 Plan]");
     console.keys("<Esc>?").shows("Your own keys");
@@ -229,10 +229,10 @@ fn a_record_shows_its_tries_and_links_and_y_copies_them() {
     console
         .keys("l<Esc><Esc>2<Enter>G")
         .shows("the provider's request id req_8Kq2");
-    let link = console::world::team::Link::parse("https://l/{key}?o={order}").unwrap();
+    let link = console::world::team::LinkTemplate::parse("https://l/{key}?o={order}").unwrap();
     let hostile = record("s", "../{order}&\u{1b}", "o", 1, 60, RecoveryPoint::Created);
     assert_eq!(
-        link.to(&hostile).unwrap(),
+        link.url_for_record(&hostile).unwrap(),
         "https://l/%2E%2E%2F%7Border%7D%26%1B?o=o"
     );
 }
@@ -369,11 +369,11 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
         "/ord_88213<Enter>aj",
         "/ord_88213<Enter><Del>",
     ] {
-        for key in every_key() {
+        for key in all_key_chords() {
             let mut console = of_team(
-                Team {
-                    seat: Seat::Support,
-                    ..Team::default()
+                TeamSettings {
+                    seat: ConsoleUserRole::Support,
+                    ..TeamSettings::default()
                 },
                 "dark",
             );
@@ -387,7 +387,10 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
                     .all(|effect| !effect.contains("Export") && !effect.contains("Refunds")),
                 "{before} {key}"
             );
-            let planned = console.model.plan().map(|plan| plan.steps.request.title());
+            let planned = console
+                .model
+                .plan_dialog()
+                .map(|plan| plan.steps.request.title());
             assert!(
                 matches!(
                     planned,
@@ -395,7 +398,7 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
                 ),
                 "{before} {key}"
             );
-            assert!(key != Chord::char(':') || console.model.line.is_none());
+            assert!(key != Chord::from_char(':') || console.model.line.is_none());
         }
     }
 }
@@ -406,8 +409,8 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
     struct Payouts;
 
     impl Screen for Payouts {
-        fn name(&self) -> Name {
-            Name {
+        fn name(&self) -> ScreenInfo {
+            ScreenInfo {
                 id: ScreenId('9'),
                 titles: ["Payouts", "Pay"],
                 word: "payouts",
@@ -416,8 +419,8 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
             }
         }
 
-        fn view(&self, _: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
-            canvas.line(area, &Line::plain("Nothing was paid out."));
+        fn view(&self, _: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
+            canvas.draw_line(area, &Line::plain("Nothing was paid out."));
         }
     }
 
@@ -439,13 +442,13 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
 #[tokio::test]
 async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_reported() {
     let seen = async |command: &str| {
-        let feed = engine::changes::ChangeFeed::new(command.to_owned());
+        let feed = engine::changes::DeployChangeFeed::new(command.to_owned());
         let mut snapshot = Snapshot {
             changes: Answer::off("no table"),
             ..incident()
         };
-        feed.wait_for_first().await;
-        feed.add_to(&mut snapshot);
+        feed.wait_for_first_run().await;
+        feed.add_changes_to_snapshot(&mut snapshot);
         snapshot
     };
     let before =
@@ -483,7 +486,7 @@ fn a_limit_that_is_none_is_reported() {
 fn a_console_that_stays_open_forgets_what_ended_and_keeps_what_waits() {
     let mut console = Console::at("2<Enter><Esc>j<Enter>");
     console.settle_reads();
-    let on_view = console.model.place.record().unwrap().clone();
+    let on_view = console.model.place.open_record_id().unwrap().clone();
     assert_eq!(console.model.world.records.len(), 2);
     let later = |console: &mut Console, snapshot: Snapshot| {
         console.wait(120);
@@ -501,7 +504,7 @@ fn a_console_that_stays_open_forgets_what_ended_and_keeps_what_waits() {
 
 #[test]
 fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
-    let mut console = Console::with(incident(), "dark", Acting::Off);
+    let mut console = Console::with(incident(), "dark", WriteMode::Off);
     console.keys("2<enter>l").settle();
     let world = &mut console.model.world;
     let (id, first) = world
@@ -513,13 +516,13 @@ fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
         started_at: Seconds(second).after(noon()),
         ..first.clone()
     };
-    (0..60).for_each(|second| world.keep_for_session(id.clone(), at(second)));
+    (0..60).for_each(|second| world.keep_look_up_in_memory(id.clone(), at(second)));
     assert_eq!(
         world.session_evidence[&id],
         (10..60).map(at).collect::<Vec<_>>()
     );
     (100..1_100).for_each(|second| {
-        world.keep_for_session(RecordId::new("shop", second.to_string()), at(second));
+        world.keep_look_up_in_memory(RecordId::new("shop", second.to_string()), at(second));
     });
     assert!(world.session_evidence.len() == 1_000 && !world.session_evidence.contains_key(&id));
 }

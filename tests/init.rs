@@ -5,8 +5,8 @@ mod shops;
 mod stored_ids;
 
 use demo::sql;
-use discover::{Certainty, Discovery, Inspector, Proposal, Relation};
-use mapping::Source;
+use discover::{Certainty, Discovery, Inspector, Proposal, ProposedTableMapping};
+use mapping::ColumnRoleSource;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions as _, PgConnection};
 use store::options::StoreOptions;
@@ -20,12 +20,15 @@ async fn made(tables: &str) -> (WatchedDatabase, PgConnectOptions) {
     let mut database = fresh_database("init").await;
     let login = database.create_login("reader", &[]).await.unwrap();
     let mut admin: PgConnection = database.admin_options().connect().await.unwrap();
-    sql::run(&mut admin, tables)
+    sql::execute_script(&mut admin, tables)
         .await
         .unwrap_or_else(|error| panic!("{tables}: {error}"));
-    sql::run(
+    sql::execute_script(
         &mut admin,
-        &format!("GRANT pg_read_all_data TO {}", sql::ident(&login.name)),
+        &format!(
+            "GRANT pg_read_all_data TO {}",
+            sql::quote_identifier(&login.name)
+        ),
     )
     .await
     .unwrap();
@@ -44,7 +47,7 @@ async fn found(tables: &str) -> Discovery {
 /// `payments.amount` of a proposal as text; with a question mark when it is not sure.
 fn output(proposal: &Proposal, what: &str) -> String {
     let (relation, role) = what.split_once('.').unwrap();
-    let relation: Option<&Relation> = match relation {
+    let relation: Option<&ProposedTableMapping> = match relation {
         "payments" => proposal.payments.as_ref(),
         "keys" => proposal.records.as_ref(),
         _ => proposal.outbox.as_ref(),
@@ -57,18 +60,18 @@ fn output(proposal: &Proposal, what: &str) -> String {
         (_, None) => return "none".to_owned(),
         (_, Some(entry)) => {
             let text = match &entry.source {
-                Source::One(text)
-                | Source::Value(text)
-                | Source::Where(text)
-                | Source::Sql(text)
-                | Source::Template(text) => text.clone(),
-                Source::Parts(parts) => {
+                ColumnRoleSource::One(text)
+                | ColumnRoleSource::Value(text)
+                | ColumnRoleSource::Where(text)
+                | ColumnRoleSource::Sql(text)
+                | ColumnRoleSource::Template(text) => text.clone(),
+                ColumnRoleSource::Parts(parts) => {
                     let parts = parts
                         .iter()
                         .map(|(name, words)| format!("{name}:{}", words.join(",")));
                     parts.collect::<Vec<_>>().join(" ")
                 }
-                Source::Many(texts) => texts.join(" "),
+                ColumnRoleSource::Many(texts) => texts.join(" "),
             };
             (text, entry.certainty)
         }

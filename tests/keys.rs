@@ -1,10 +1,10 @@
 //! Keys: every one on every screen never changes anything; habits of other programs are caught.
 
 use console::dialog::Dialog;
-use console::dialog::steps::Phase;
-use console::keys::key::{Chord, Key, every_key};
-use console::texts::READ_ONLY;
-use console::{Acting, Msg, update};
+use console::dialog::steps::DialogPhase;
+use console::keys::key::{Chord, Key, all_key_chords};
+use console::texts::READ_ONLY_NOTICE;
+use console::{Msg, WriteMode, update};
 use payments::time::Now;
 
 use crate::support::console::Console;
@@ -19,11 +19,11 @@ const PLACES: &[&str] = &[
 #[test]
 fn no_key_changes_anything() {
     for place in PLACES {
-        for key in every_key() {
+        for key in all_key_chords() {
             let console = Console::after(place, key);
             assert_eq!(console.acts, 0, "{place:?} {key}: {:?}", console.effects);
             // Asking the provider only reads: l and L do it at once, and so do Enter on the menu's first entry and opening a ticket.
-            let asks = ['l', 'L'].map(Chord::char).contains(&key);
+            let asks = ['l', 'L'].map(Chord::from_char).contains(&key);
             let asked = asks || (place.ends_with('a') && key == Key::Enter.into());
             assert!(
                 console.lookups <= usize::from(asked),
@@ -37,9 +37,9 @@ fn no_key_changes_anything() {
 #[test]
 fn the_delete_habits_open_the_card_and_nothing_is_sent() {
     let habits = [
-        Chord::plain(Key::Delete),
-        Chord::char('D'),
-        Chord::char('x'),
+        Chord::without_modifier(Key::Delete),
+        Chord::from_char('D'),
+        Chord::from_char('x'),
         Chord::ctrl('k'),
     ];
     for place in ["", "2", "3", "4", "5", "6", "8", "2<Enter>", "2a", "2 a"] {
@@ -152,7 +152,7 @@ fn a_paste_without_brackets_is_swallowed_as_a_burst() {
         let chord = if c == '\n' {
             Key::Enter.into()
         } else {
-            Chord::char(c)
+            Chord::from_char(c)
         };
         console.now = Now(start + chrono::TimeDelta::milliseconds(i));
         console.send(Msg::Key(chord));
@@ -176,7 +176,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
     use payments::answer::Answer;
     use payments::record::RecoveryPoint;
     let mut console = Console::at("2jj");
-    let on = console.model.target();
+    let on = console.model.selected_record_id();
     let mut snapshot = incident();
     let mut records: Vec<_> = (0..50)
         .map(|i| {
@@ -194,7 +194,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
     snapshot.stuck = Answer::known(records, noon()).into();
     console.poll(snapshot);
     assert_eq!(
-        console.model.target(),
+        console.model.selected_record_id(),
         on,
         "50 older and newer ones came in"
     );
@@ -202,10 +202,10 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
         console
             .model
             .screens
-            .list(console::place::ScreenId::STUCK)
+            .record_list(console::place::ScreenId::STUCK_PAYMENTS)
             .unwrap()
             .list
-            .arrived(),
+            .hidden_new_row_count(),
         50
     );
     console.keys("al");
@@ -220,7 +220,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
     let mut console = Console::at("2jj");
     console.keys("R");
     assert_eq!(
-        console.model.target(),
+        console.model.selected_record_id(),
         on,
         "R sorts, the cursor stays on its record"
     );
@@ -232,7 +232,7 @@ fn letters_right_after_focus_do_nothing() {
     let effects = update(&mut console.model, Msg::Focus, console.now);
     assert!(effects.is_empty());
     let now = Now(console.now.0 + chrono::TimeDelta::milliseconds(100));
-    update(&mut console.model, Msg::Key(Chord::char('a')), now);
+    update(&mut console.model, Msg::Key(Chord::from_char('a')), now);
     assert!(console.model.dialog.is_none());
 }
 
@@ -245,12 +245,12 @@ fn a_confirm_step_cannot_be_answered_before_it_was_seen() {
     update(&mut console.model, Msg::Drawn, drawn);
     let soon = Now(drawn.0 + chrono::TimeDelta::milliseconds(100));
     let effects = update(&mut console.model, Msg::Key(Key::Enter.into()), soon);
-    let phase = |console: &Console| console.model.plan().unwrap().steps.phase.clone();
+    let phase = |console: &Console| console.model.plan_dialog().unwrap().steps.phase.clone();
     assert!(effects.is_empty(), "{effects:?}");
-    assert_eq!(phase(&console), Phase::Plan);
+    assert_eq!(phase(&console), DialogPhase::Plan);
     let later = Now(drawn.0 + chrono::TimeDelta::milliseconds(900));
     update(&mut console.model, Msg::Key(Key::Enter.into()), later);
-    assert_eq!(phase(&console), Phase::Reason);
+    assert_eq!(phase(&console), DialogPhase::Reason);
 }
 
 #[test]
@@ -262,9 +262,9 @@ fn without_act_only_look_ups_can_be_planned() {
         ("n", false),
         ("h", false),
     ] {
-        let mut console = Console::with(incident(), "dark", Acting::Off);
+        let mut console = Console::with(incident(), "dark", WriteMode::Off);
         console.keys(&format!("2a{letter}"));
-        assert!(console.model.plan().is_none(), "{letter}");
+        assert!(console.model.plan_dialog().is_none(), "{letter}");
         assert_eq!(console.lookups, usize::from(planned), "{letter}");
         if !planned {
             let notice = console
@@ -273,7 +273,7 @@ fn without_act_only_look_ups_can_be_planned() {
                 .as_ref()
                 .map(|n| n.text.clone())
                 .unwrap_or_default();
-            assert!(notice.contains(READ_ONLY), "{notice}");
+            assert!(notice.contains(READ_ONLY_NOTICE), "{notice}");
         }
     }
 }

@@ -8,8 +8,8 @@ mod ownership;
 
 use std::sync::Arc;
 
-use engine::account::{Account, Setup};
-use engine::ask_provider::{Basis, ask_provider};
+use engine::account::{Account, ProviderAccountSetup};
+use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::Query;
@@ -117,12 +117,23 @@ impl Shop {
 
     async fn look_up_at(&self, provider: &Arc<HttpProvider>, number: i32) -> Evidence {
         let id = RecordId::new("payment", number.to_string());
-        let facts = self.store.record_facts(&id).await.unwrap().unwrap();
-        let query = Query::about(&facts.detail, Operator::new("kim"));
-        let setup = Setup::in_memory(Arc::clone(provider), "shop", Arc::clone(&self.store));
-        ask_provider(&self.store, &Account::new(setup), &[query], Basis::Fresh)
+        let facts = self
+            .store
+            .load_record_with_history(&id)
             .await
-            .remove(0)
+            .unwrap()
+            .unwrap();
+        let query = Query::for_record(&facts.detail, Operator::new("kim"));
+        let setup =
+            ProviderAccountSetup::in_memory(Arc::clone(provider), "shop", Arc::clone(&self.store));
+        ask_provider_about_payments(
+            &self.store,
+            &Account::new(setup),
+            &[query],
+            EvidenceFreshness::Fresh,
+        )
+        .await
+        .remove(0)
     }
 
     /// A machine with the real binary. `more` goes into `[providers.stripe]`.

@@ -11,10 +11,10 @@ mod states;
 
 use std::sync::Arc;
 
-use engine::account::{Account, Setup};
+use engine::account::{Account, ProviderAccountSetup};
 use engine::clock;
-use engine::live::{Cadence, Persistence, Reconciler};
-use payments::live::{Status, Summary};
+use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
+use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
 use payments::policy::Policy;
 use payments::time::Seconds;
 use serde_json::{Value, json};
@@ -137,27 +137,30 @@ fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconc
     once(setup(stripe, databases))
 }
 
-fn once(setup: Setup) -> Reconciler {
-    Reconciler::new(Account::new(setup), Cadence::Once)
+fn once(setup: ProviderAccountSetup) -> Reconciler {
+    Reconciler::new(Account::new(setup), ReconciliationRunMode::Once)
 }
 
-fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Setup {
-    Setup {
+fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> ProviderAccountSetup {
+    ProviderAccountSetup {
         provider: Arc::new(stripe.adapter("stripe")),
         other_providers: Vec::new(),
         policy: Policy::default(),
         databases,
-        persistence: Persistence::Memory,
+        persistence: ReconciliationPersistence::Memory,
         unselected_databases: Vec::new(),
     }
 }
 
 /// Updates the comparison as it would be so many seconds from now, until it has caught up.
-async fn update(reconciler: &mut Reconciler, later: u64) -> Vec<Summary> {
+async fn update(reconciler: &mut Reconciler, later: u64) -> Vec<LiveReconciliationSummary> {
     loop {
         let now = Seconds(later).after(clock::now().0);
-        let summaries = reconciler.update(now).await;
-        if !matches!(summaries[0].status, Status::CatchingUp | Status::NotStarted) {
+        let summaries = reconciler.update_results(now).await;
+        if !matches!(
+            summaries[0].status,
+            LiveReconciliationStatus::CatchingUp | LiveReconciliationStatus::NotStarted
+        ) {
             return summaries;
         }
     }
@@ -166,11 +169,11 @@ async fn update(reconciler: &mut Reconciler, later: u64) -> Vec<Summary> {
 /// The findings of a complete comparison with one database.
 async fn found(reconciler: &mut Reconciler, later: u64) -> Vec<String> {
     let summary = update(reconciler, later).await.remove(0);
-    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
     findings(&summary)
 }
 
-fn findings(summary: &Summary) -> Vec<String> {
+fn findings(summary: &LiveReconciliationSummary) -> Vec<String> {
     let all = summary.findings.iter();
     let mut all: Vec<String> = all
         .map(|one| format!("{} {}", one.charge, one.kind))

@@ -3,7 +3,7 @@
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::money::Money;
-use payments::rule::{Breach, MOST_BREACHES, RuleState};
+use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleState, RuleViolation};
 use payments::settlement::Reconciliation;
 
 use crate::support::console::Console;
@@ -12,7 +12,7 @@ use crate::support::settled::breaks;
 
 #[test]
 fn truncated_violations_show_the_whole_count_and_a_minimum_amount() {
-    let breach = Breach {
+    let breach = RuleViolation {
         scope: None,
         key: None,
         order: None,
@@ -25,7 +25,7 @@ fn truncated_violations_show_the_whole_count_and_a_minimum_amount() {
     let mut snapshot = calm();
     snapshot.rules[0].state = RuleState::Violated {
         checked_at: noon(),
-        breaches: vec![breach; MOST_BREACHES],
+        breaches: vec![breach; MAX_VIOLATIONS_PER_RULE],
         since: noon(),
     };
     Console::showing(snapshot)

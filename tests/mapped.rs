@@ -16,11 +16,11 @@ mod writes;
 use std::sync::Arc;
 
 use monitor::alarm::Level;
-use monitor::snapshot::{Attention, Signal, Snapshot};
+use monitor::snapshot::{OperatorAttention, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
-use payments::rule::{Reach, RuleState};
-use store::background::Background;
+use payments::rule::{RuleCheckCoverage, RuleState};
+use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
@@ -45,7 +45,7 @@ async fn opened(tables: &str, described: &str) -> (Ground, PgStore) {
 /// What a poll says once every rule has read the whole table.
 async fn audited(store: &PgStore) -> Snapshot {
     store.poll().await.unwrap();
-    while store.run_background().await.unwrap() != Background::Idle {}
+    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     store.poll().await.unwrap()
 }
 
@@ -60,7 +60,7 @@ fn alarms(snapshot: &Snapshot) -> String {
 
 fn unknown(snapshot: &Snapshot) -> (u64, String) {
     let pulse = snapshot.signal_count(Signal::Unknown).unwrap();
-    (pulse.count.least(), pulse.money.to_string())
+    (pulse.count.lower_bound(), pulse.money.to_string())
 }
 
 const TRANSFERS: &str = "
@@ -118,13 +118,16 @@ async fn any_id_finds_its_payment_and_the_other_payments_of_its_order() {
         .run("UPDATE shop.transfers SET invoice = 7 WHERE invoice = 8")
         .await;
     for id in ["00000000-0000-0000-0000-000000000007", "k7", "b7"] {
-        let found = store.find(&SearchTerm::Id(id.to_owned())).await.unwrap();
+        let found = store
+            .search_payments(&SearchTerm::Id(id.to_owned()))
+            .await
+            .unwrap();
         assert_eq!(found.len(), 1, "{id}");
         assert_eq!(found[0].money, Some(Money::new(1_050, "EUR")), "{id}");
     }
     assert_eq!(
         store
-            .find(&SearchTerm::Id("7".to_owned()))
+            .search_payments(&SearchTerm::Id("7".to_owned()))
             .await
             .unwrap()
             .len(),
@@ -133,16 +136,16 @@ async fn any_id_finds_its_payment_and_the_other_payments_of_its_order() {
     );
     assert_eq!(
         store
-            .find(&SearchTerm::Id("not a uuid".to_owned()))
+            .search_payments(&SearchTerm::Id("not a uuid".to_owned()))
             .await
             .unwrap()
             .len(),
         0
     );
     let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000007");
-    let facts = store.record_facts(&id).await.unwrap().unwrap();
+    let facts = store.load_record_with_history(&id).await.unwrap().unwrap();
     assert_eq!(facts.detail.siblings.len(), 1);
-    let case = store.case(&id).await.unwrap().unwrap();
+    let case = store.load_support_case(&id).await.unwrap().unwrap();
     assert_eq!(case.payments.unwrap().len(), 2);
     let snapshot = audited(&store).await;
     assert!(
@@ -217,12 +220,20 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
     let (mut ground, store) = opened(tables, described).await;
     let snapshot = store.poll().await.unwrap();
     assert_eq!(
-        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Stuck)
+            .unwrap()
+            .count
+            .lower_bound(),
         2,
         "one of the three is young"
     );
     let stuck = snapshot.stuck.value().unwrap();
-    let facts = store.record_facts(&stuck[0].id).await.unwrap().unwrap();
+    let facts = store
+        .load_record_with_history(&stuck[0].id)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(facts.detail.record.version, stuck[0].version);
     assert!(snapshot.signals_off[&Signal::Unknown].contains("no table of payments is mapped"));
     assert!(
@@ -322,7 +333,7 @@ async fn an_open_payment_from_the_future_or_without_a_time_is_never_good() {
                 .iter()
                 .find(|report| report.rule.id == "I16")
                 .unwrap()
-                .breaches()
+                .violations()
                 .len(),
             3
         );
@@ -347,7 +358,7 @@ async fn only_an_index_that_refuses_every_breach_proves_a_rule() {
             matches!(
                 report.state,
                 RuleState::Holds {
-                    reach: Reach::Index(_),
+                    reach: RuleCheckCoverage::Index(_),
                     ..
                 }
             )
@@ -418,8 +429,11 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
 #[tokio::test]
 async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_opens_it() {
     let (_ground, store) = opened(&TRANSFERS.replace("g <= 3", "true"), TRANSFERS_DESCRIBED).await;
-    for (attention, listed) in [(Attention::Distant, 50), (Attention::Close, 100)] {
-        store.set_attention(attention);
+    for (attention, listed) in [
+        (OperatorAttention::Distant, 50),
+        (OperatorAttention::Close, 100),
+    ] {
+        store.set_user_attention_level(attention);
         let snapshot = store.poll().await.unwrap();
         assert_eq!(
             (
@@ -440,7 +454,7 @@ async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_a
         .replace(r#"from = "@payments""#, keys);
     let (ground, store) = opened(TRANSFERS, &described).await;
     let case = store
-        .case(&RecordId::new(
+        .load_support_case(&RecordId::new(
             "payment",
             "00000000-0000-0000-0000-000000000007",
         ))

@@ -1,6 +1,6 @@
 //! A team's own rules, through the binary and a real database.
 
-use demo::cluster::LabDatabase;
+use demo::cluster::TemporaryDatabase;
 use demo::sql;
 use sqlx::ConnectOptions as _;
 
@@ -60,15 +60,18 @@ fn configured(section: &str, files: &[(&str, &str)]) -> Place {
 async fn shop() -> (WatchedDatabase, String) {
     let mut database = fresh_database("rules").await;
     let login = database.create_login("reader", &[]).await.unwrap();
-    let grant = format!("GRANT pg_read_all_data TO {}", sql::ident(&login.name));
+    let grant = format!(
+        "GRANT pg_read_all_data TO {}",
+        sql::quote_identifier(&login.name)
+    );
     run_sql(&database, &[TABLES, &grant].join(";")).await;
     let address = database.login_options(&login).to_url_lossy().to_string();
     (database, address)
 }
 
-async fn run_sql(database: &LabDatabase, statements: &str) {
+async fn run_sql(database: &TemporaryDatabase, statements: &str) {
     let mut admin = database.admin_options().connect().await.unwrap();
-    sql::run(&mut admin, statements).await.unwrap();
+    sql::execute_script(&mut admin, statements).await.unwrap();
 }
 
 #[track_caller]

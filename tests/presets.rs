@@ -62,10 +62,10 @@ impl Shop {
         let login = database.create_login("reader", &[]).await.unwrap();
         let mut admin = database.admin_options().connect().await.unwrap();
         let (tables, _) = application.fixture.split_once(STEP).unwrap();
-        let reader = sql::ident(&login.name);
+        let reader = sql::quote_identifier(&login.name);
         let script =
             format!("{tables} GRANT SELECT ON ALL TABLES IN SCHEMA public TO {reader}; {changes}");
-        sql::run(&mut admin, &script).await.unwrap();
+        sql::execute_script(&mut admin, &script).await.unwrap();
         let stripe = start_stripe(application).await;
         let config = format!(
             "[providers.cards]\nadapter = 'stripe'\nbase_url = '{}'\n",
@@ -144,7 +144,9 @@ async fn goes_from_init_to_a_recorded_payment(application: Application) {
         std::io::BufRead::lines(std::io::BufReader::new(watching.stdout.take().unwrap()));
     assert!(output.any(|line| line.unwrap().starts_with("Waiting up to")));
     let (_, recorded) = application.fixture.split_once(STEP).unwrap();
-    sql::run(&mut shop.admin, recorded).await.unwrap();
+    sql::execute_script(&mut shop.admin, recorded)
+        .await
+        .unwrap();
     let rest: String = output.map(Result::unwrap).collect();
     assert!(rest.contains("its order is paid"), "{rest}");
     assert!(watching.wait().unwrap().success());
@@ -364,7 +366,7 @@ async fn reports_a_cancelled_order_until_it_is_refunded(
         assert!(metrics.lines().any(|line| line == sample), "{metrics}");
     };
     assert_violated(&shop, 1);
-    sql::run(&mut shop.admin, refund).await.unwrap();
+    sql::execute_script(&mut shop.admin, refund).await.unwrap();
     assert_violated(&shop, 0);
 }
 

@@ -6,17 +6,17 @@
 
 use std::collections::BTreeMap;
 
-use demo::provider::{Answer, ChargeScript};
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use demo::sql;
 use guard::action::Request;
-use guard::log::RefusedEvent;
+use guard::log::RefusedActionEvent;
 use mapping::named_query::NamedQuery;
-use pgconnect::Pooling;
+use pgconnect::ConnectionPoolingMode;
 use sqlx::{AssertSqlSafe, ConnectOptions, Row};
-use store::background::Background;
-use store::options::APPLICATION;
+use store::background::BackgroundWorkOutcome;
+use store::options::CONSOLE_APPLICATION_NAME;
 use store::postgres::PgStore;
-use triage::search_term::{SearchTerm, SearchTerms};
+use triage::search_term::{SearchTerm, SearchTermQueue};
 
 use crate::support::cluster::shared;
 use crate::support::proof::{Watch, witness};
@@ -29,9 +29,9 @@ const CULPRIT: &str = "the-culprit";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
     let mut scene = Scene::open("a session", by_hand()).await;
-    let declined = ChargeScript {
-        answer: Answer::Lost,
-        ..ChargeScript::declined("card_declined")
+    let declined = MockChargeBehaviour {
+        answer: ChargeResponseDelivery::Lost,
+        ..MockChargeBehaviour::declined("card_declined")
     };
     let mut records = scene.stuck(3).await;
     records.extend(
@@ -41,16 +41,16 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
     );
     let login = scene.login("kim").await;
     let mut pooled = Scene::store_options(scene.options(&login));
-    pooled.pooling = Pooling::Transaction;
+    pooled.pooling = ConnectionPoolingMode::Transaction;
     let consoles = [
         scene.console("kim", &login).await,
         Console::open("kim", pooled, scene.adapter()).await,
     ];
     for (nth, mut kim) in consoles.into_iter().enumerate() {
         kim.store.poll().await.unwrap();
-        while kim.store.run_background().await.unwrap() != Background::Idle {}
+        while kim.store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
         kim.store
-            .find(&SearchTerm::Id("ord_1".to_owned()))
+            .search_payments(&SearchTerm::Id("ord_1".to_owned()))
             .await
             .unwrap();
         let stuck = &records[nth];
@@ -66,25 +66,25 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         let now = kim.store.poll().await.unwrap().db_now;
         for query in NamedQuery::all() {
             if let NamedQuery::Others(cause) = query {
-                kim.store.others(cause, now).await.ok();
+                kim.store.find_orders_with_same_cause(cause, now).await.ok();
             }
         }
-        let mut trail = SearchTerms::from_text("EUR 5.00 today", now);
+        let mut trail = SearchTermQueue::from_text("EUR 5.00 today", now);
         while let Some(clue) = trail.next(0) {
-            kim.store.find(&clue).await.unwrap();
+            kim.store.search_payments(&clue).await.unwrap();
         }
         kim.resume(stuck).await;
         // A refusal, and one that a person typed.
         assert!(kim.plan(Request::Hold, stuck).await.is_err());
         let (operator, environment) = (kim.context.operator.clone(), "demo".to_owned());
         let what = "typed: rm -rf payments; DELETE FROM payments".to_owned();
-        let event = RefusedEvent {
+        let event = RefusedActionEvent {
             operator,
             environment,
             what,
             target: Some(stuck.id.clone()),
         };
-        kim.store.refused(&event).await.unwrap();
+        kim.store.log_refused_command(&event).await.unwrap();
         if nth == 1 {
             kim.settled().await;
             kim.resume(&records[3]).await;
@@ -155,13 +155,13 @@ async fn the_witnesses_see_what_must_not_be() {
         );
     }
     assert!(
-        witness::seen(&mut ground.admin, APPLICATION)
+        witness::seen(&mut ground.admin, CONSOLE_APPLICATION_NAME)
             .await
             .broken
             .is_empty()
     );
     // … and the log every statement, the read outside a read-only transaction too.
-    let Ok(log) = shared().await.statement_log() else {
+    let Ok(log) = shared().await.statement_log_path() else {
         return;
     };
     let mut watch = Watch::new(log, CULPRIT);
@@ -261,7 +261,7 @@ async fn no_function_of_ours_says_a_word_of_removal() {
 async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
     let mut scene = Scene::open("rights", by_hand()).await;
     let login = scene.login("kim").await;
-    let role = sql::ident(&login.name);
+    let role = sql::quote_identifier(&login.name);
     let facts = PgStore::new(Scene::store_options(scene.options(&login)))
         .connect()
         .await

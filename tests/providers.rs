@@ -45,8 +45,8 @@ impl Shop {
         let mapping = format!("{mapping}{FINISH}");
         let owner = StoreOptions::new(ground.database.admin_options());
         let described = described(&mapping);
-        let script = Box::pin(install::script(Some(&described), &owner)).await;
-        install::apply(&owner, &script.unwrap(), &demo())
+        let script = Box::pin(install::generate_install_script(Some(&described), &owner)).await;
+        install::execute_install_script(&owner, &script.unwrap(), &demo())
             .await
             .unwrap();
         let config = format!(

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Installed, Profile, RuleFile};
+use mapping::profile::{PreparedRule, QueryProfile, SchemaInstallLevel};
 use sqlx::{
     AssertSqlSafe, Column as _, Executor as _, Row as _, SqlSafeStr as _, Statement as _,
     TypeInfo as _,
@@ -49,15 +49,17 @@ async fn installing_again_changes_nothing() {
         .number("SELECT count(*) FROM unstuck.action_log")
         .await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let script = install::script_of(&mapping::built_in::schema());
-    install::apply(&owner, &script, &demo()).await.unwrap();
+    let script = install::install_script_for_schema(&mapping::built_in::reference_schema());
+    install::execute_install_script(&owner, &script, &demo())
+        .await
+        .unwrap();
     assert_eq!(
         ground
             .number("SELECT count(*) FROM unstuck.action_log")
             .await,
         before
     );
-    let refused = install::apply(&ground.options(), &script, &demo()).await;
+    let refused = install::execute_install_script(&ground.options(), &script, &demo()).await;
     assert!(refused.is_err(), "an operator installs nothing");
 }
 
@@ -121,7 +123,7 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
     assert!(
         snapshot
             .log
-            .why_not()
+            .missing_value_reason()
             .unwrap()
             .contains("unstuck install --print")
     );
@@ -141,7 +143,10 @@ async fn a_table_that_does_not_fit_turns_off_only_what_reads_it() {
     let changes = facts.off.iter().find(|off| off.query == "get_changes");
     let output = changes.expect("the panel of changes is off").why.clone();
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.changes.why_not(), Some(output.as_str()));
+    assert_eq!(
+        snapshot.changes.missing_value_reason(),
+        Some(output.as_str())
+    );
     assert!(
         snapshot.signals.value().is_some()
             && snapshot.stuck.value().is_some()
@@ -179,15 +184,15 @@ async fn every_query_answers_with_the_same_columns_whatever_is_installed() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut answers = BTreeMap::new();
     for installed in [
-        Installed::Current,
-        Installed::Reports,
-        Installed::Log,
-        Installed::LogOnly,
-        Installed::No,
+        SchemaInstallLevel::Current,
+        SchemaInstallLevel::Reports,
+        SchemaInstallLevel::Log,
+        SchemaInstallLevel::LogOnly,
+        SchemaInstallLevel::No,
     ] {
-        let reference = Profile::of(&mapping::built_in::schema(), installed);
+        let reference = QueryProfile::for_schema(&mapping::built_in::reference_schema(), installed);
         for query in NamedQuery::all() {
-            let Ok(checked) = reference.query(query) else {
+            let Ok(checked) = reference.query_statement(query) else {
                 continue;
             };
             let found = columns(&mut ground, checked.sql()).await;
@@ -213,19 +218,23 @@ async fn every_query_answers_with_the_same_columns_whatever_is_installed() {
     insta::assert_snapshot!("answers", answers.join("\n"));
 }
 
-fn reference_rules() -> Vec<RuleFile> {
-    Profile::of(&mapping::built_in::schema(), Installed::No).rules
+fn reference_rules() -> Vec<PreparedRule> {
+    QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::No,
+    )
+    .rules
 }
 
 /// How many breaches every rule finds among all rows.
-async fn audit(ground: &mut Ground, rules: &[RuleFile]) -> BTreeMap<String, usize> {
+async fn audit(ground: &mut Ground, rules: &[PreparedRule]) -> BTreeMap<String, usize> {
     let policy = serde_json::to_value(&policy().rules).unwrap();
     let mut found = BTreeMap::new();
     for file in rules {
         let query = sqlx::query(AssertSqlSafe(file.checked.sql().to_owned()))
             .bind(chrono::DateTime::UNIX_EPOCH)
             .bind(chrono::DateTime::from_timestamp(32_503_680_000, 0));
-        let query = if file.checked.parameters() > 2 {
+        let query = if file.checked.parameter_count() > 2 {
             query.bind(policy.clone())
         } else {
             query
@@ -341,8 +350,15 @@ async fn the_signals_are_those_that_one_lookup_per_record_finds() {
                FROM generate_series(1, 400) n CROSS JOIN LATERAL generate_series(1, n % 4) m",
         )
         .await;
-    let reference = Profile::of(&mapping::built_in::schema(), Installed::Current);
-    let fast = reference.query(NamedQuery::Pulse).unwrap().sql().to_owned();
+    let reference = QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::Current,
+    );
+    let fast = reference
+        .query_statement(NamedQuery::Pulse)
+        .unwrap()
+        .sql()
+        .to_owned();
     let mut found = Vec::new();
     for text in [PULSE_BY_LOOKUP.to_owned(), fast] {
         let rows = format!(

@@ -1,6 +1,6 @@
 //! Screen 6: what it says of reports and breaks, and what its keys do. It never changes anything.
 
-use console::Acting;
+use console::WriteMode;
 use console::place::{Place, ScreenId};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
@@ -49,7 +49,7 @@ fn at_six(snapshot: Snapshot) -> Console {
 }
 
 fn order(console: &Console) -> Vec<i64> {
-    settlement(console).list.order().to_vec()
+    settlement(console).list.row_order().to_vec()
 }
 
 #[test]
@@ -116,8 +116,8 @@ fn the_overview_counts_the_open_mismatches_and_leads_here() {
     assert!(wide.contains("!! 4 settlement breaks are open"), "{wide}");
     let overview =
         console.screen::<console::screen::overview::OverviewScreenState>(ScreenId::OVERVIEW);
-    let settlement = console::screen::overview::Item::Screen(ScreenId::SETTLEMENT);
-    let mut items = overview.list.order().iter();
+    let settlement = console::screen::overview::OverviewLinkTarget::Screen(ScreenId::SETTLEMENT);
+    let mut items = overview.list.row_order().iter();
     let row = items.position(|item| *item == settlement).unwrap();
     console.keys(&"j".repeat(row)).keys("<Enter>");
     assert_eq!(console.model.place.screen(), ScreenId::SETTLEMENT);
@@ -213,7 +213,7 @@ fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
 
 #[test]
 fn without_act_the_payment_rows_stay_as_they_are_too() {
-    let mut console = Console::with(incident(), "dark", Acting::Off);
+    let mut console = Console::with(incident(), "dark", WriteMode::Off);
     console.keys("6Gah<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -281,7 +281,7 @@ fn e_writes_the_breaks_that_are_listed() {
 fn v_judges_the_customer_of_a_break() {
     let mut console = at_six(incident());
     console.keys("v");
-    match console.model.target() {
+    match console.model.selected_record_id() {
         Some(id) => assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT)),
         None => shows(&console, "No record is selected."),
     }
@@ -289,7 +289,7 @@ fn v_judges_the_customer_of_a_break() {
     assert!(with_record.is_some(), "the scene has a break with a record");
     console.keys("<Esc>6g");
     for _ in 0..order(&console).len() {
-        if let Some(id) = console.model.target() {
+        if let Some(id) = console.model.selected_record_id() {
             console.keys("v");
             assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT));
             return;

@@ -2,8 +2,8 @@
 
 use chrono::TimeDelta;
 use console::place::{Place, ScreenId};
-use console::{Acting, Msg};
-use guard::saved_plan::Status;
+use console::{Msg, WriteMode};
+use guard::saved_plan::PlanStepStatus;
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::RecordId;
@@ -32,7 +32,7 @@ fn without_free_text() -> Snapshot {
 
 /// A console that is filmed from its first moment on.
 fn recorded(snapshot: Snapshot) -> Console {
-    let mut console = Console::blank("dark", Acting::On);
+    let mut console = Console::blank("dark", WriteMode::On);
     console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));
@@ -112,7 +112,7 @@ fn a_run_over_several_records_is_recorded_without_what_was_typed() {
         .keys("<C-u>")
         .write(crate::bulk::PHRASE)
         .keys("<Enter>");
-    crate::bulk::end_run(&mut console, [Status::Done; 3]);
+    crate::bulk::end_run(&mut console, [PlanStepStatus::Done; 3]);
     assert_eq!((console.lookups, console.acts), (1, 1));
     let recording = recording(console);
     let text = recording.text();

@@ -76,7 +76,7 @@ async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
         }
     }
     assert!(inner >= 25, "{inner}");
-    let listed = mapping::calls::CALLS
+    let listed = mapping::calls::GUARDED_FUNCTIONS
         .iter()
         .map(ToString::to_string)
         .collect();
@@ -86,7 +86,7 @@ async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
     );
     for needed in guard::action::Request::ALL
         .iter()
-        .filter_map(|request| request.function())
+        .filter_map(|request| request.database_function())
     {
         assert!(
             offered.contains(needed),
@@ -428,7 +428,7 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
         facts.read_only, None,
         "an operator and nothing else may act"
     );
-    let role = demo::sql::ident(&facts.role);
+    let role = demo::sql::quote_identifier(&facts.role);
     ground
         .run(&format!("GRANT UPDATE ON payments TO {role}"))
         .await;
@@ -443,7 +443,7 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
     assert!(snapshot.stuck.value().is_some());
     let id = payments::ids::RecordId::new("acme", "k-102");
     assert!(
-        store::postgres::PgStore::record_facts(&store, &id)
+        store::postgres::PgStore::load_record_with_history(&store, &id)
             .await
             .unwrap()
             .is_some()
@@ -452,14 +452,14 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
     let rows = ground
         .number("SELECT count(*) FROM unstuck.action_log")
         .await;
-    let event = guard::log::RefusedEvent {
+    let event = guard::log::RefusedActionEvent {
         operator: payments::ids::Operator::new("kim"),
         environment: "eu-1".to_owned(),
         what: "typed: rm".to_owned(),
         target: None,
     };
     assert!(
-        store::postgres::PgStore::refused(&store, &event)
+        store::postgres::PgStore::log_refused_command(&store, &event)
             .await
             .is_err()
     );
@@ -485,7 +485,8 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
 async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
     let mut ground = Ground::new(Tables::Installed).await;
     let options = production(&mut ground).await;
-    let role = demo::sql::ident(&PgStore::new(options.clone()).connect().await.unwrap().role);
+    let role =
+        demo::sql::quote_identifier(&PgStore::new(options.clone()).connect().await.unwrap().role);
     for (grant, revoke, named) in [
         (
             format!("GRANT EXECUTE ON FUNCTION unstuck.set_approval_limit(text, bigint) TO {role}"),
@@ -607,6 +608,6 @@ async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() 
             .shows("Looked up")
             .keys("ar")
             .shows("not an operator");
-        assert!(console.model.plan().is_none(), "{group}");
+        assert!(console.model.plan_dialog().is_none(), "{group}");
     }
 }

@@ -3,20 +3,20 @@
 //! A file for each scene: 80x24 with its styles, then wide. The main ones also in the other looks.
 //! After a wanted change: `INSTA_UPDATE=always cargo test`.
 
-use console::world::team::{Seat, Team};
-use console::{Acting, Msg};
+use console::world::team::{ConsoleUserRole, TeamSettings};
+use console::{Msg, WriteMode};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
-use guard::saved_plan::Status;
+use guard::saved_plan::PlanStepStatus;
 use monitor::snapshot::{DataWarning, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
-use payments::rule::{Breach, RuleState};
+use payments::rule::{RuleState, RuleViolation};
 use payments::settlement::Reconciliation;
-use payments::text::glyphs::ascii_of;
+use payments::text::glyphs::ascii_replacement;
 use payments::time::Seconds;
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
@@ -36,7 +36,7 @@ const REASON: &str = "look-up shows it captured once";
 type Scene = (&'static str, fn(&str) -> Console);
 
 fn at(look: &str, keys: &str) -> Console {
-    let mut console = Console::with(incident(), look, Acting::On);
+    let mut console = Console::with(incident(), look, WriteMode::On);
     console.keys(keys);
     console
 }
@@ -73,7 +73,7 @@ fn lost(look: &str, keys: &str) -> Console {
 
 /// A record that is done, and that I3 names.
 fn done(look: &str, payment: PaymentStatus) -> Console {
-    let mut console = Console::with(incident(), look, Acting::On);
+    let mut console = Console::with(incident(), look, WriteMode::On);
     let mut record = record(
         "shop-eu",
         "ord-88252-4QPE63",
@@ -95,7 +95,7 @@ fn done(look: &str, payment: PaymentStatus) -> Console {
 fn refused_retries() -> Snapshot {
     let mut snapshot = incident();
     let at = snapshot.db_now;
-    let breach = Breach {
+    let breach = RuleViolation {
         scope: Some(Scope::new("kiosk")),
         key: Some(Key::new("ord-77000")),
         order: None,
@@ -135,15 +135,15 @@ fn with_an_unreachable_database() -> Snapshot {
         calm(),
         "charges that may be of us, whose database cannot be read",
     );
-    let status = payments::live::Status::Partial {
+    let status = payments::live::LiveReconciliationStatus::Partial {
         why: why.to_owned(),
     };
     let provider = payments::ids::ProviderName::new("acme-psp");
-    snapshot.live = vec![payments::live::Summary::without_comparison(
-        provider, status,
-    )];
-    let unfinished = payments::live::UnfinishedWindow::HoldsSoFar;
-    let rules = payments::live::rule_reports(&snapshot.live, unfinished, snapshot.db_now);
+    snapshot.live =
+        vec![payments::live::LiveReconciliationSummary::without_reconciliation(provider, status)];
+    let unfinished = payments::live::PartialReconciliationPolicy::HoldsSoFar;
+    let rules =
+        payments::live::reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
     snapshot.rules.extend(rules);
     snapshot
 }
@@ -187,18 +187,18 @@ fn payments_only() -> Snapshot {
 
 const SCENES: &[Scene] = &[
     ("waiting for the first poll", |look| {
-        Console::blank(look, Acting::On)
+        Console::blank(look, WriteMode::On)
     }),
     ("overview", |look| at(look, "")),
     ("overview on a good day", |look| {
-        Console::with(calm(), look, Acting::On)
+        Console::with(calm(), look, WriteMode::On)
     }),
     ("overview, nothing known", |look| {
-        Console::with(nothing_known(), look, Acting::Off)
+        Console::with(nothing_known(), look, WriteMode::Off)
     }),
     ("stuck", |look| at(look, "2jj")),
     ("stuck, hostile text", |look| {
-        let mut console = Console::with(hostile(), look, Acting::On);
+        let mut console = Console::with(hostile(), look, WriteMode::On);
         console.keys("2");
         console
     }),
@@ -210,31 +210,31 @@ const SCENES: &[Scene] = &[
     ("unknown, by money", |look| at(look, "3o")),
     ("conflicts", |look| at(look, "4")),
     ("conflicts, an honest retry was refused", |look| {
-        let mut console = Console::with(refused_retries(), look, Acting::On);
+        let mut console = Console::with(refused_retries(), look, WriteMode::On);
         console.keys("4");
         console
     }),
     ("invariants, rows", |look| at(look, "5<Enter>j")),
     ("reconciliation", |look| at(look, "6jj")),
     ("reconciliation, hostile text", |look| {
-        let mut console = Console::with(hostile(), look, Acting::On);
+        let mut console = Console::with(hostile(), look, WriteMode::On);
         console.keys("6G");
         console
     }),
     ("reconciliation, no report", |look| {
         let mut snapshot = incident();
         snapshot.reconciliation = Answer::known(Reconciliation::default(), snapshot.db_now);
-        let mut console = Console::with(snapshot, look, Acting::On);
+        let mut console = Console::with(snapshot, look, WriteMode::On);
         console.keys("6");
         console
     }),
     ("reconciliation, no breaks", |look| {
-        let mut console = Console::with(calm(), look, Acting::On);
+        let mut console = Console::with(calm(), look, WriteMode::On);
         console.keys("6");
         console
     }),
     ("reconciliation, not known", |look| {
-        let mut console = Console::with(nothing_known(), look, Acting::Off);
+        let mut console = Console::with(nothing_known(), look, WriteMode::Off);
         console.keys("6");
         console
     }),
@@ -242,7 +242,7 @@ const SCENES: &[Scene] = &[
     ("record", |look| at(look, "2<Enter>")),
     ("record, after a look-up", |look| looked_up(look, "")),
     ("record, hostile text", |look| {
-        let mut console = Console::with(hostile(), look, Acting::On);
+        let mut console = Console::with(hostile(), look, WriteMode::On);
         console.keys("2j<Enter>");
         console
     }),
@@ -266,7 +266,7 @@ const SCENES: &[Scene] = &[
     }),
     ("ticket, nothing found", |look| at(look, "7/ord_1<Enter>")),
     ("ticket, nothing found on a late standby", |look| {
-        let mut console = Console::with(late_standby(), look, Acting::On);
+        let mut console = Console::with(late_standby(), look, WriteMode::On);
         console.keys("7/ord_1<Enter>");
         console
     }),
@@ -296,7 +296,7 @@ const SCENES: &[Scene] = &[
     ("ticket, hostile text", |look| ticket::hostile(look)),
     ("menu", |look| at(look, "2<Enter>a")),
     ("menu without --act", |look| {
-        let mut console = Console::with(incident(), look, Acting::Off);
+        let mut console = Console::with(incident(), look, WriteMode::Off);
         console.keys("2a");
         console
     }),
@@ -458,7 +458,7 @@ const SCENES: &[Scene] = &[
     }),
     ("marked: menu", |look| at(look, "2 j a")),
     ("marked: menu without --act", |look| {
-        let mut console = Console::with(incident(), look, Acting::Off);
+        let mut console = Console::with(incident(), look, WriteMode::Off);
         console.keys("2 j a");
         console
     }),
@@ -491,13 +491,17 @@ const SCENES: &[Scene] = &[
         let mut console = bulk::running(look);
         bulk::end_run(
             &mut console,
-            [Status::Done, Status::NotKnown, Status::NotAttempted],
+            [
+                PlanStepStatus::Done,
+                PlanStepStatus::NotKnown,
+                PlanStepStatus::NotAttempted,
+            ],
         );
         console
     }),
     ("marked: done", |look| {
         let mut console = bulk::running(look);
-        bulk::end_run(&mut console, [Status::Done; 3]);
+        bulk::end_run(&mut console, [PlanStepStatus::Done; 3]);
         console
     }),
     ("no delete", |look| at(look, "2<Del>")),
@@ -507,19 +511,19 @@ const SCENES: &[Scene] = &[
     ("help", |look| at(look, "2?")),
     ("help, searched", |look| at(look, "2?/export<Enter>")),
     ("overview, payments only", |look| {
-        Console::with(payments_only(), look, Acting::Off)
+        Console::with(payments_only(), look, WriteMode::Off)
     }),
     ("overview on a late standby", |look| {
-        Console::with(late_standby(), look, Acting::On)
+        Console::with(late_standby(), look, WriteMode::On)
     }),
     ("overview beside a silent database", |look| {
-        Console::with(with_an_unreachable_database(), look, Acting::On)
+        Console::with(with_an_unreachable_database(), look, WriteMode::On)
     }),
     ("ticket, for support", |look| {
         habits::of_team(
-            Team {
-                seat: Seat::Support,
-                ..Team::default()
+            TeamSettings {
+                seat: ConsoleUserRole::Support,
+                ..TeamSettings::default()
             },
             look,
         )
@@ -622,7 +626,7 @@ fn ascii_says_the_same_words() {
                 if c.is_ascii() {
                     c
                 } else {
-                    ascii_of(c).unwrap_or('?')
+                    ascii_replacement(c).unwrap_or('?')
                 }
             })
             .collect();

@@ -3,7 +3,7 @@
 mod answering;
 mod asking;
 
-use console::keys::key::{Chord, Key, every_key};
+use console::keys::key::{Chord, Key, all_key_chords};
 use console::keys::keymap::KEYMAP;
 
 use crate::support::console::Console;
@@ -43,9 +43,9 @@ fn sent(console: &Console) -> Vec<&str> {
 /// Every bound key, and a few that are not.
 fn keys() -> Vec<Chord> {
     let bound = |chord: &Chord| KEYMAP.iter().any(|b| b.chords.contains(chord));
-    every_key()
+    all_key_chords()
         .into_iter()
-        .filter(|c| bound(c) || [Chord::char('z'), Chord::ctrl('e')].contains(c))
+        .filter(|c| bound(c) || [Chord::from_char('z'), Chord::ctrl('e')].contains(c))
         .collect()
 }
 

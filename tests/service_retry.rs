@@ -3,10 +3,10 @@
 //! Pictures of every state are in `service_retry/screenshots.rs`.
 
 use console::Msg;
-use console::keys::key::every_key;
-use console::msg::Polled;
+use console::keys::key::all_key_chords;
+use console::msg::SnapshotPollResult;
 use console::retry_text;
-use console::world::SecondOperator;
+use console::world::DemoApproverConsole;
 use guard::approval::{ResumeRequest, ResumeState};
 use guard::log::Outcome;
 use monitor::snapshot::Snapshot;
@@ -60,7 +60,7 @@ pub fn requested_retry(state: ResumeState) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         at,
         id: record.id,
@@ -97,7 +97,7 @@ pub fn console(state: ResumeState) -> Console {
 
 /// The same in a look, of any hand back.
 pub fn console_in(look: &str, request: &ResumeRequest) -> Console {
-    let mut console = Console::with(incident(), look, console::Acting::On);
+    let mut console = Console::with(incident(), look, console::WriteMode::On);
     hands(&mut console, request);
     console.poll(with(std::slice::from_ref(request), noon()));
     console
@@ -365,7 +365,7 @@ fn readings_out_of_order_end_nothing_twice_and_reopen_nothing() {
     console.wait(6);
     turns(&mut console, ResumeState::Finished);
     // A poll that was overtaken.
-    let old = Polled {
+    let old = SnapshotPollResult {
         generation: 1,
         result: Ok(std::sync::Arc::new(with(
             &[requested_retry(ResumeState::Taken)],
@@ -426,10 +426,10 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
         .model
         .world
         .retry_requests
-        .expect(id(), Some(ResumeId(6)));
+        .note_retry_requested(id(), Some(ResumeId(6)));
     let older = ResumeRequest {
         number: ResumeId(6),
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         ..requested_retry(ResumeState::Refused)
     };
@@ -469,7 +469,7 @@ fn what_others_released_for_retry_is_shown_and_not_announced() {
 fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     let other = |state| ResumeRequest {
         number: ResumeId(8),
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
         ..requested_retry(state)
@@ -654,7 +654,7 @@ fn a_withdrawal_that_came_too_late_is_reported_and_read_back() {
 #[test]
 fn no_key_withdraws_anything_before_its_reason() {
     for place in ["2<Enter>a", "2<Enter>aw", "2<Enter>aw<Enter>"] {
-        for key in every_key() {
+        for key in all_key_chords() {
             let mut console = console(ResumeState::Waiting);
             console.keys(place);
             console.key(key);
@@ -672,7 +672,7 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
     shows_not(&console, "released for retry ");
     let two = ResumeRequest {
         number: ResumeId(8),
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         ..requested_retry(ResumeState::Taken)
     };
@@ -706,7 +706,7 @@ fn the_audit_screen_lists_them_open_ones_first() {
     let mut console = console(ResumeState::Waiting);
     let done = ResumeRequest {
         number: ResumeId(9),
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
         ..requested_retry(ResumeState::Finished)
@@ -733,7 +733,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
         notice(&console),
         "The :second command works only in a demo. On a real database, the approver starts their own console."
     );
-    console.model.world.setup.second = SecondOperator::Here;
+    console.model.world.setup.second = DemoApproverConsole::Here;
     console.keys(":second<Enter>");
     assert!(
         notice(&console).starts_with("This is already the approver's console."),
@@ -741,7 +741,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
         notice(&console)
     );
     let command = "/opt/unstuck demo --join /tmp/unstuck-lab-a1B2c3";
-    console.model.world.setup.second = SecondOperator::Free(command.into());
+    console.model.world.setup.second = DemoApproverConsole::Free(command.into());
     console.keys(":second<Enter>");
     shows(&console, command);
     console.keys("y");
@@ -770,5 +770,7 @@ fn hostile_words_of_a_recoverer_stay_words() {
             );
         }
     }
-    assert!(retry_text::next_step_label(&console.model.world, &id(), console.now).is_none());
+    assert!(
+        retry_text::open_retry_status_label(&console.model.world, &id(), console.now).is_none()
+    );
 }

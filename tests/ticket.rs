@@ -1,10 +1,10 @@
 //! The ticket screen: from what a customer gave to what may be said, following only the words on the screen.
 use console::place::{Place, ScreenId};
-use console::{Acting, Msg};
-use payments::evidence::{Absence, Class, LookupOutcome, Mode, Observed, ObservedMoney};
+use console::{Msg, WriteMode};
+use payments::evidence::{Absence, ChargeAmounts, Class, LookupOutcome, Mode, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::record::Record;
-use triage::candidates::{Candidate, Matched};
+use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
 use triage::verdict::Verdict;
 
 use crate::support::console::Console;
@@ -15,7 +15,7 @@ use crate::support::scenario::{facts, incident};
 
 const NOT_ASKED: &str = "The provider was not asked or did not respond";
 
-fn with(look: &str, desk: Desk, acting: Acting) -> Console {
+fn with(look: &str, desk: Desk, acting: WriteMode) -> Console {
     let mut console = Console::with(incident(), look, acting);
     console.desk = desk;
     console
@@ -23,7 +23,7 @@ fn with(look: &str, desk: Desk, acting: Acting) -> Console {
 
 /// The answer to a case, found by its order.
 pub fn answered(look: &str, name: &str) -> Console {
-    let mut console = with(look, Desk::telling(name), Acting::On);
+    let mut console = with(look, Desk::telling(name), WriteMode::On);
     console.keys("7/ord_88213<Enter>");
     console
 }
@@ -32,7 +32,7 @@ pub fn answered(look: &str, name: &str) -> Console {
 pub fn not_asked(look: &str) -> Console {
     let mut desk = Desk::telling("twice");
     desk.cases.insert(oldest(), unasked("twice"));
-    let mut console = with(look, desk, Acting::On);
+    let mut console = with(look, desk, WriteMode::On);
     console.keys("7/ord_88213<Enter>");
     console
 }
@@ -45,7 +45,7 @@ pub fn several(look: &str) -> Console {
             found: ambiguous(),
             ..Desk::telling("twice")
         },
-        Acting::On,
+        WriteMode::On,
     );
     console.keys("7/ord_88213<Enter><Down>");
     console
@@ -76,7 +76,7 @@ pub fn hostile(look: &str) -> Console {
     }
     let mut desk = Desk::telling("three");
     desk.cases.insert(oldest(), bad);
-    let mut console = with(look, desk, Acting::On);
+    let mut console = with(look, desk, WriteMode::On);
     console.keys("7/ord_88213<Enter>");
     console
 }
@@ -108,14 +108,14 @@ fn verdict(console: &Console) -> Verdict {
         .model
         .screens
         .answer
-        .triage()
+        .case_verdict()
         .expect("an answer")
         .verdict
 }
 
 #[test]
 fn a_pasted_message_of_several_lines_is_one_search() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("7");
     shows(&console, "Type or paste an order");
     console.send(Msg::Paste(
@@ -147,7 +147,7 @@ fn an_id_inside_a_message_is_found_and_nothing_in_it_is_asked_twice() {
             exactly: Some("ord_88213"),
             ..Desk::telling("twice")
         },
-        Acting::On,
+        WriteMode::On,
     );
     console.keys("7");
     console.send(Msg::Paste(
@@ -160,7 +160,7 @@ fn an_id_inside_a_message_is_found_and_nothing_in_it_is_asked_twice() {
 
 #[test]
 fn a_paste_anywhere_else_stays_ignored() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     for place in ["1", "2", "8"] {
         console.keys(place);
         console.send(Msg::Paste("ord_88213".into()));
@@ -176,7 +176,7 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     let mut console = several("dark");
     shows(&console, "3 payments match.");
     shows(&console, "from 2 scopes: ");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::SUPPORT_TICKET));
     console.keys("<Enter>");
     shows(
         &console,
@@ -185,13 +185,13 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     console.keys("<Esc><Up><Enter>");
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::SUPPORT_TICKET));
     shows(&console, "3 payments match.");
 }
 
 #[test]
 fn nothing_found_is_not_nothing_charged() {
-    let mut console = with("dark", Desk::default(), Acting::On);
+    let mut console = with("dark", Desk::default(), WriteMode::On);
     console.keys("7/ord_1<Enter>");
     shows(&console, "NOT KNOWN  which payment this is");
     shows(&console, "may still have been charged");
@@ -205,15 +205,18 @@ fn nothing_found_is_not_nothing_charged() {
 
 #[test]
 fn an_answer_to_an_older_search_is_dropped() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("7/ord_88213");
     let wish = |console: &mut Console| {
         let chord = console::keys::key::Key::Enter.into();
         console.send(Msg::Key(chord));
     };
     wish(&mut console);
-    let old = console::effect::SearchNumber(0);
-    console.send(Msg::Ticket(console::msg::TicketMsg::Found(old, Ok(vec![]))));
+    let old = console::effect::SearchSequenceNumber(0);
+    console.send(Msg::Ticket(console::msg::SupportScreenResponse::Found(
+        old,
+        Ok(vec![]),
+    )));
     shows(&console, "i searching");
     console.settle();
     shows(&console, "ANSWER  Charged TWICE.");
@@ -222,7 +225,7 @@ fn an_answer_to_an_older_search_is_dropped() {
 #[test]
 fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record() {
     for keys in ["2v", "2<Enter>v", "3gv"] {
-        let mut console = with("dark", Desk::telling("twice"), Acting::On);
+        let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
         console.keys(keys);
         let Place::Ticket(id, _) = console.model.place.clone() else {
             panic!("{keys}: {:?}", console.model.place)
@@ -234,12 +237,12 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
         assert!(
             !matches!(
                 console.model.place,
-                Place::Ticket(..) | Place::Screen(ScreenId::TICKET)
+                Place::Ticket(..) | Place::Screen(ScreenId::SUPPORT_TICKET)
             ),
             "{keys}"
         );
     }
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("1v");
     assert_eq!(console.model.place, Place::Screen(ScreenId::OVERVIEW));
 }
@@ -306,7 +309,7 @@ fn both_captured(record: &Record) -> LookupOutcome {
             provider_key: Some(ProviderKey::new(format!("pay:{}", record.id))),
             class: Class::Succeeded,
             raw: "captured".into(),
-            money: ObservedMoney {
+            money: ChargeAmounts {
                 amount: 12_840,
                 captured: Some(12_840),
                 refunded: Some(0),
@@ -321,7 +324,7 @@ fn both_captured(record: &Record) -> LookupOutcome {
 
 #[test]
 fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew() {
-    for acting in [Acting::On, Acting::Off] {
+    for acting in [WriteMode::On, WriteMode::Off] {
         let mut before = Desk::telling("twice");
         before.cases.insert(oldest(), unasked("twice"));
         let mut console = with("dark", before, acting);
@@ -338,7 +341,7 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
             "{:?}",
             console.effects
         );
-        if acting == Acting::On {
+        if acting == WriteMode::On {
             // The store has kept what was heard.
             console.desk.cases.insert(oldest(), case("twice"));
         }
@@ -404,7 +407,7 @@ fn others_like_it_are_listed_with_the_money_at_risk_and_exported() {
 
 #[test]
 fn the_export_is_three_files_with_nobody_in_them() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     for payment in console
         .desk
         .cases
@@ -435,7 +438,7 @@ fn the_export_is_three_files_with_nobody_in_them() {
     let again: triage::case::Case =
         serde_json::from_str(&console.desk.exported[0].text).expect("a bundle that can be read");
     assert_eq!(
-        triage::verdict::judge(&again).verdict,
+        triage::verdict::decide_support_case_verdict(&again).verdict,
         Verdict::ChargedTwice
     );
 }
@@ -463,7 +466,7 @@ fn a_case_that_cannot_be_read_again_keeps_its_answer_and_says_so() {
 
 #[test]
 fn a_recording_shows_what_was_shown_and_nobodys_name() {
-    let mut console = Console::blank("dark", Acting::On);
+    let mut console = Console::blank("dark", WriteMode::On);
     console.desk = Desk::telling("twice");
     for payment in console
         .desk
@@ -513,7 +516,7 @@ fn a_recording_shows_what_was_shown_and_nobodys_name() {
 
 #[test]
 fn what_support_types_is_not_in_a_recording() {
-    let mut console = Console::blank("dark", Acting::On);
+    let mut console = Console::blank("dark", WriteMode::On);
     console.recorded = Some(RecordedConsole::new(&console.model));
     console.keys("7/Scully");
     console.send(Msg::Paste(" Mulder".into()));
@@ -528,7 +531,7 @@ fn what_support_types_is_not_in_a_recording() {
 
 #[test]
 fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("7ord_88213").shows("FIND  ord_88213");
     console.keys("<Enter>");
     assert!(matches!(console.model.place, Place::Ticket(..)));
@@ -536,13 +539,13 @@ fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
 
 #[test]
 fn a_digit_starts_a_search_if_another_key_follows_and_opens_its_tab_otherwise() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::On);
     console.keys("788213").wait(2);
     console.shows("FIND  88213");
 
     console.keys("<Esc>2").wait(2);
-    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK));
-    assert!(console.model.is_browsing());
+    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK_PAYMENTS));
+    assert!(console.model.has_no_dialog_or_prompt());
 }
 
 #[test]
@@ -563,11 +566,11 @@ fn quitting_asks_first_while_a_file_is_being_prepared() {
 #[test]
 fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     let mut desk = Desk::telling("hold");
-    desk.paid = vec![Candidate {
-        matched: Matched::Amount,
+    desk.paid = vec![PaymentSearchMatch {
+        matched: SearchMatchKind::Amount,
         ..desk.found.remove(0)
     }];
-    let mut console = with("dark", desk, Acting::Off);
+    let mut console = with("dark", desk, WriteMode::Off);
     console.keys("7/card ending 3652, 128.40 EUR<Enter><Enter>");
     assert!(matches!(console.model.place, Place::Ticket(..)));
     shows(&console, "this may be another customer");
@@ -576,16 +579,23 @@ fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     console.keys("ye");
     assert!(console.copied.is_empty() && console.desk.exported.is_empty());
     console.keys("/nothing<Enter>");
-    let find = console.model.screens.find_box().unwrap();
-    assert!(find.search_for(&oldest()).weakness.is_some());
+    let find = console.model.screens.ticket_screen_mut().unwrap();
+    assert!(find.search_match_details(&oldest()).weakness.is_some());
 }
 
 #[test]
 fn a_ticket_asks_the_provider_when_it_opens_and_has_no_reply_until_then() {
-    let mut console = with("dark", Desk::telling("twice"), Acting::Off);
+    let mut console = with("dark", Desk::telling("twice"), WriteMode::Off);
     console.keys("2");
-    console.key(console::keys::key::Chord::char('v'));
-    assert!(console.model.screens.answer.why_no_reply().is_some());
+    console.key(console::keys::key::Chord::from_char('v'));
+    assert!(
+        console
+            .model
+            .screens
+            .answer
+            .why_no_customer_reply()
+            .is_some()
+    );
     console.settle();
     let asked = console.effects.iter();
     assert_eq!(
@@ -593,7 +603,7 @@ fn a_ticket_asks_the_provider_when_it_opens_and_has_no_reply_until_then() {
         1
     );
     assert!(console.model.dialog.is_none());
-    assert_eq!(console.model.screens.answer.why_no_reply(), None);
+    assert_eq!(console.model.screens.answer.why_no_customer_reply(), None);
 }
 
 #[test]
@@ -623,7 +633,7 @@ fn the_answer_lists_the_customers_other_payments() {
     let mut desk = Desk::telling("twice");
     desk.customer = vec![candidate("shop-eu", "another-key", "ord_70001", "e-mail")];
     desk.customer[0].names.email = Some("ida@example.org".to_owned());
-    let mut console = with("dark", desk, Acting::On);
+    let mut console = with("dark", desk, WriteMode::On);
     console.keys("7/ord_88213<Enter>");
     shows(&console, "of ida@example.org, who has 1 other payment");
     shows(&console, "ord_70001");

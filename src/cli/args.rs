@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use config::settings::Overrides;
-use guard::chain::Head;
+use config::settings::CommandLineOverrides;
+use guard::chain::ChainHeadHash;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
-use values::{Since, intent, look_up, since};
+use values::{TimeRangeStart, parse_audit_log_id, parse_lookup_id, since};
 
 mod reconcile;
 pub(super) mod values;
@@ -18,7 +18,7 @@ pub use reconcile::ReconcileArgs;
 
 /// The options that every command accepts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
-pub struct Common {
+pub struct CommonArgs {
     /// Configuration file [default: ./unstuck.toml, then ~/.config/unstuck/, then /etc/unstuck/]
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
@@ -51,10 +51,10 @@ pub struct Common {
     pub log: Option<PathBuf>,
 }
 
-impl Common {
-    /// Returns the options that take precedence over the configuration.
-    pub fn overrides(&self) -> Overrides {
-        Overrides {
+impl CommonArgs {
+    /// Returns the command-line options that take precedence over the configuration file.
+    pub fn config_overrides(&self) -> CommandLineOverrides {
+        CommandLineOverrides {
             environment: self.environment.clone(),
             act: self.act,
             ascii: self.ascii,
@@ -102,7 +102,7 @@ pub struct DemoArgs {
         default_value = "full",
         conflicts_with = "join"
     )]
-    pub provider: ProviderKind,
+    pub provider: DemoProviderKind,
     /// Run an incident as a drill, with hints, a timer and a debrief; :learn in the console lists
     /// the drills
     #[arg(long, value_name = "INCIDENT", conflicts_with = "incident")]
@@ -118,7 +118,7 @@ pub struct DemoArgs {
 
 /// The features of the demo's provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum ProviderKind {
+pub enum DemoProviderKind {
     /// Supports idempotency keys and look-ups
     Full,
     /// Ignores idempotency keys, so every request is a new charge
@@ -187,7 +187,7 @@ pub struct InstallArgs {
     pub apply: bool,
     /// The kind of environment that this database belongs to; needed only the first time
     #[arg(long, value_name = "KIND")]
-    pub kind: Option<KindArg>,
+    pub kind: Option<EnvironmentKindArg>,
     /// Accepted for compatibility with version 0.1; only one value is allowed
     #[arg(long, value_name = "NAME", hide = true, value_parser = ["reference"])]
     pub profile: Option<String>,
@@ -201,7 +201,7 @@ pub struct UninstallArgs {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum KindArg {
+pub enum EnvironmentKindArg {
     /// Real customers and real money
     Production,
     /// A test environment that mirrors production
@@ -212,13 +212,13 @@ pub enum KindArg {
     Demo,
 }
 
-impl From<KindArg> for EnvironmentKind {
-    fn from(kind: KindArg) -> Self {
+impl From<EnvironmentKindArg> for EnvironmentKind {
+    fn from(kind: EnvironmentKindArg) -> Self {
         match kind {
-            KindArg::Production => Self::Production,
-            KindArg::Staging => Self::Staging,
-            KindArg::Development => Self::Development,
-            KindArg::Demo => Self::Demo,
+            EnvironmentKindArg::Production => Self::Production,
+            EnvironmentKindArg::Staging => Self::Staging,
+            EnvironmentKindArg::Development => Self::Development,
+            EnvironmentKindArg::Demo => Self::Demo,
         }
     }
 }
@@ -245,7 +245,7 @@ pub struct TriageArgs {
     #[arg(long)]
     pub lookup: bool,
     #[command(flatten)]
-    pub form: Form,
+    pub form: TriageFormatArgs,
     /// Write the evidence to this new file as a JSON bundle, with customer data masked
     #[arg(long, value_name = "BUNDLE")]
     pub export: Option<PathBuf>,
@@ -258,7 +258,7 @@ pub struct TriageArgs {
     pub refunds: Option<PathBuf>,
     /// How far back to search for other affected orders: a duration (7d), a date or a time
     #[arg(long, value_name = "TIME", default_value = "7d", value_parser = since)]
-    pub since: Since,
+    pub since: TimeRangeStart,
     /// The language of the reply to the customer
     #[arg(long, value_name = "LANGUAGE", default_value = "en")]
     pub language: String,
@@ -267,7 +267,7 @@ pub struct TriageArgs {
 /// The output format of `triage`. The default is plain text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 #[group(multiple = false)]
-pub struct Form {
+pub struct TriageFormatArgs {
     /// Print the verdict as one JSON object; unknown values are null
     #[arg(long)]
     pub json: bool,
@@ -296,20 +296,20 @@ pub enum AuditCommand {
     /// Find the outcome of actions that were logged as started but never as finished, and close
     /// those that did not take effect (exit 0 all closed, 3 not known)
     #[command(visible_alias = "resolve")]
-    ReadBack(ReadBackArgs),
+    ReadBack(ResolveUnfinishedActionsArgs),
     /// Mark a stored look-up at the provider as untrustworthy and escalate its record (needs --act,
     /// and a database user other than the one who stored the look-up)
-    Dispute(DisputeArgs),
+    Dispute(DisputeLookupArgs),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
-pub struct DisputeArgs {
+pub struct DisputeLookupArgs {
     /// The scope of the idempotency record
     pub scope: String,
     /// The idempotency key
     pub key: String,
     /// The id of the look-up, as unstuck show prints it (ev_17)
-    #[arg(value_name = "LOOK-UP", value_parser = look_up)]
+    #[arg(value_name = "LOOK-UP", value_parser = parse_lookup_id)]
     pub look_up: EvidenceId,
     /// Why the look-up should not be trusted
     #[arg(long, value_name = "TEXT")]
@@ -320,10 +320,10 @@ pub struct DisputeArgs {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
-pub struct ReadBackArgs {
+pub struct ResolveUnfinishedActionsArgs {
     /// Audit log ids (au_17) of the actions to resolve, whatever their age [default: all unfinished
     /// actions older than a minute]
-    #[arg(value_name = "INTENT", value_parser = intent)]
+    #[arg(value_name = "INTENT", value_parser = parse_audit_log_id)]
     pub intents: Vec<LogId>,
 }
 
@@ -331,18 +331,18 @@ pub struct ReadBackArgs {
 pub struct VerifyArgs {
     /// A hash that an earlier run printed as "head"; detects rows that were removed from the end of
     /// the log since then
-    #[arg(long, visible_alias = "latest-hash", value_name = "HASH", value_parser = Head::parse)]
-    pub head: Option<Head>,
+    #[arg(long, visible_alias = "latest-hash", value_name = "HASH", value_parser = ChainHeadHash::parse)]
+    pub head: Option<ChainHeadHash>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ExportArgs {
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "ndjson")]
-    pub format: Format,
+    pub format: AuditExportFormat,
     /// Only rows written since this date or time (2026-07-01 12:00Z) or within this duration (2h)
     #[arg(long, value_name = "WHEN", value_parser = since)]
-    pub since: Option<Since>,
+    pub since: Option<TimeRangeStart>,
     /// Only rows of this incident or ticket
     #[arg(long, value_name = "TICKET")]
     pub ticket: Option<String>,
@@ -355,7 +355,7 @@ pub struct ExportArgs {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub enum AuditExportFormat {
     /// One JSON object per line: a header, every row with all its fields, and a footer
     Ndjson,
     /// A table for an incident report, with one line per action

@@ -11,21 +11,26 @@ mod read_back;
 mod verify;
 
 use super::args::{self, AuditArgs, AuditCommand};
+use super::format_timestamp;
 use super::out::{CommandResult, Failure, Out};
-use super::stamp;
 use crate::cli::connect;
 use config::settings::Settings;
-use guard::chain::{Head, Open, Walk, Walked};
-use guard::server::ServerFacts;
+use guard::chain::{
+    ChainHeadHash, HashChainVerification, HashChainVerifier, LoggedActionWithoutOutcome,
+};
+use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::time::{self, Instant};
-use store::chain::ChainPage;
+use store::chain::AuditChainPage;
 use store::postgres::PgStore;
 
 pub async fn run(args: &AuditArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
-    let store = connect::patient_store(settings).map_err(Failure::no_answer)?;
-    let facts = store.connect().await.map_err(Failure::no_answer)?;
-    let log = Log { store, facts };
+    let store = connect::build_store_for_command(settings).map_err(Failure::result_undetermined)?;
+    let facts = store
+        .connect()
+        .await
+        .map_err(Failure::result_undetermined)?;
+    let log = DatabaseAuditLog { store, facts };
     match &args.what {
         AuditCommand::Verify(args) => verify::run(args, &log, out).await,
         AuditCommand::Export(args) => export::run(args, &log, out).await,
@@ -34,26 +39,26 @@ pub async fn run(args: &AuditArgs, settings: &Settings, out: &mut Out<'_>) -> Co
     }
 }
 
-/// Whether to read the next page of the log.
+/// Whether to read the next page of the audit log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Go {
+enum PagingControl {
     On,
     Home,
 }
 
 /// The audit log of one database.
-struct Log {
+struct DatabaseAuditLog {
     store: PgStore,
-    facts: ServerFacts,
+    facts: DatabaseServerInfo,
 }
 
-impl Log {
+impl DatabaseAuditLog {
     /// Describes the environment, database and server in one line.
-    fn place(&self) -> String {
+    fn describe_location(&self) -> String {
         let Self { facts, .. } = self;
         let environment = facts.environment.as_ref().map_or_else(
             || "an unnamed environment".to_owned(),
-            |place| format!("{place} ({})", place.kind.band()),
+            |place| format!("{place} ({})", place.kind.banner_label()),
         );
         format!(
             "{environment}, database {} on {}",
@@ -61,55 +66,59 @@ impl Log {
         )
     }
 
-    /// Visits every page of the log, in order.
-    async fn pages(&self, mut visit: impl FnMut(&ChainPage) -> Go) -> Result<(), StoreError> {
+    /// Calls `visit` for each page of the audit log, in order.
+    async fn for_each_page(
+        &self,
+        mut visit: impl FnMut(&AuditChainPage) -> PagingControl,
+    ) -> Result<(), StoreError> {
         let mut after = None;
         loop {
-            let page = self.store.chain(after).await?;
+            let page = self.store.read_audit_log_page(after).await?;
             after = page.next;
-            if visit(&page) == Go::Home || after.is_none() {
+            if visit(&page) == PagingControl::Home || after.is_none() {
                 return Ok(());
             }
         }
     }
 
-    /// Checks the whole log and prints which log was read, and when. Also returns that time, which
-    /// is the database's.
-    async fn walk(
+    /// Verifies the hash chain of the whole audit log, and prints which log was read and when. Also returns that time,
+    /// by the database's clock.
+    async fn verify_hash_chain(
         &self,
-        noted: Option<Head>,
+        noted: Option<ChainHeadHash>,
         out: &mut Out<'_>,
-    ) -> Result<(Walked, Instant), Failure> {
-        let (mut walk, mut read_at) = (Walk::new(noted), None);
-        let walking = self.pages(|page| {
-            page.rows.iter().for_each(|row| walk.step(row));
+    ) -> Result<(HashChainVerification, Instant), Failure> {
+        let (mut walk, mut read_at) = (HashChainVerifier::new(noted), None);
+        let walking = self.for_each_page(|page| {
+            page.rows.iter().for_each(|row| walk.verify_next_row(row));
             read_at = Some(page.at);
-            Go::On
+            PagingControl::On
         });
-        walking.await.map_err(Failure::no_answer)?;
-        let at = read_at.ok_or_else(|| Failure::no_answer("the audit log could not be read"))?;
-        out.line(&format!(
+        walking.await.map_err(Failure::result_undetermined)?;
+        let at = read_at
+            .ok_or_else(|| Failure::result_undetermined("the audit log could not be read"))?;
+        out.print_line(&format!(
             "Audit log of {}, read at {}",
-            self.place(),
-            stamp(at)
+            self.describe_location(),
+            format_timestamp(at)
         ));
-        Ok((self.finish(walk), at))
+        Ok((self.finish_hash_chain_check(walk), at))
     }
 
-    /// Ends the check. Naming an environment writes a row and rows are never removed, so the log of
-    /// a named environment must not be empty.
-    fn finish(&self, walk: Walk) -> Walked {
+    /// Ends the check of the hash chain. Naming an environment writes a row and rows are never removed, so the log of a
+    /// named environment must not be empty.
+    fn finish_hash_chain_check(&self, walk: HashChainVerifier) -> HashChainVerification {
         let walked = walk.finish();
         if self.facts.environment.is_some() {
-            walked.never_empty()
+            walked.treat_empty_as_broken()
         } else {
             walked
         }
     }
 }
 
-/// Describes an intent without an outcome in one line.
-fn unfinished(open: &Open, now: Instant) -> String {
+/// Describes in one line an action that was logged as started and has no logged outcome.
+fn describe_unfinished_action(open: &LoggedActionWithoutOutcome, now: Instant) -> String {
     let target = open
         .target
         .as_ref()
@@ -120,7 +129,7 @@ fn unfinished(open: &Open, now: Instant) -> String {
             format!(
                 "unfinished for {}, since {}",
                 time::format_duration(time::age(at, now)),
-                stamp(at)
+                format_timestamp(at)
             )
         },
     );

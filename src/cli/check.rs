@@ -8,27 +8,29 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 use serde_json::{Value, json};
 
 use super::args::{CheckArgs, CheckFormat};
-use super::out::Hearing;
-use super::out::{ExitCode, Out, safe_json};
+use super::out::StdoutState;
+use super::out::{ExitCode, Out, escape_invisible_in_json};
 use crate::cli::connect;
 use crate::shell::open::Console;
 use crate::shell::poll;
 use config::settings::Settings;
-use console::Setup;
+use console::ConsoleSettings;
 use engine::clock;
-use engine::live::Cadence;
-use monitor::alarm::{self, Assessment, Level};
-use monitor::approvals::{waiting, waiting_for_service, waiting_sentence};
-use monitor::cause::Group;
+use engine::live::ReconciliationRunMode;
+use monitor::alarm::{self, AlarmAssessment, Level};
+use monitor::approvals::{
+    pending_approvals_sentence, pending_resume_decisions, requests_awaiting_approval,
+};
+use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
-use monitor::situation::Situation;
+use monitor::situation::AssessedSnapshot;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
-use payments::money::{AtRisk, Totals};
+use payments::money::{MoneyAtRisk, Totals};
 use payments::text::safe_text;
 use payments::time::{self};
 
@@ -37,7 +39,7 @@ mod live;
 mod metrics;
 mod responses;
 
-pub use live::MOST_FINDINGS;
+pub use live::MAX_FINDINGS_IN_JSON;
 pub(super) use live::summary_json;
 pub use metrics::declared_metrics;
 
@@ -45,76 +47,80 @@ pub use metrics::declared_metrics;
 pub async fn run(
     args: &CheckArgs,
     all: &[Settings],
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> ExitCode {
     let cadence = if args.audit {
-        Cadence::UntilComplete
+        ReconciliationRunMode::UntilComplete
     } else {
-        Cadence::Once
+        ReconciliationRunMode::Once
     };
-    let (consoles, _) = connect::consoles(all, connect::patient_store, cadence, variable);
-    let verdicts = asking::verdicts(all, consoles, args, out).await;
-    print(&verdicts, args, out)
+    let (consoles, _) =
+        connect::build_consoles(all, connect::build_store_for_command, cadence, variable);
+    let verdicts = asking::check_all_databases(all, consoles, args, out).await;
+    print_check_results(&verdicts, args, out)
 }
 
 /// Prints the status line for a configuration that cannot be used. The caller prints the errors.
-pub fn unusable(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
+pub fn report_unusable_configuration(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
     let why = "the configuration or the command line has errors, so nothing was checked. Run: unstuck \
      doctor";
-    print(&[Verdict::not_known(None, why)], args, out)
+    print_check_results(&[DatabaseCheckResult::not_known(None, why)], args, out)
 }
 
-/// Replaces the console on a dumb terminal. It prints a line whenever the level changes, and once a
+/// Replaces the console on a dumb terminal. It prints a status line whenever the alarm level changes, and once a
 /// minute.
-pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
-    out.line(
+pub async fn print_status_continuously(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
+    out.print_line(
         "TERM is dumb, so status lines are printed instead of screens. Press Ctrl-c to quit. For \
      details, use unstuck show or unstuck triage.",
     );
     let nobody = || tokio::sync::mpsc::channel(1).0;
     let start = |one: Console| {
         (
-            poll::start(one.observer, one.setup.poll_every, nobody()),
+            poll::start_polling(one.observer, one.setup.poll_every, nobody()),
             one.setup,
             None,
         )
     };
     let mut all: Vec<_> = consoles.into_iter().map(start).collect();
-    while out.hearing() == Hearing::Listens {
+    while out.stdout_state() == StdoutState::Listens {
         for (polling, setup, message) in &mut all {
             let Some(polled) = polling.latest.borrow().clone() else {
                 continue;
             };
-            let (verdict, now) = (Verdict::new(None, polled.result, setup), clock::now().0);
+            let (verdict, now) = (
+                DatabaseCheckResult::new(None, polled.result, setup),
+                clock::now().0,
+            );
             if message.replace((verdict.status().level(), now.timestamp() / 60)) != *message {
-                out.line(&format!(
+                out.print_line(&format!(
                     "{} {} {}",
-                    time::clock(now),
+                    time::format_time_of_day(now),
                     setup.context.environment.name,
                     verdict.line
                 ));
             }
         }
-        clock::pause(Duration::from_secs(1)).await;
+        clock::sleep_for(Duration::from_secs(1)).await;
     }
     ExitCode::Ok
 }
 
 /// The result of `check` for one database.
-struct Verdict {
+struct DatabaseCheckResult {
     environment: Option<String>,
     line: String,
-    assessed: Option<(Assessment, Arc<Snapshot>)>,
-    causes: Vec<Group>,
+    assessed: Option<(AlarmAssessment, Arc<Snapshot>)>,
+    causes: Vec<RecordsWithSameCause>,
     runbooks: BTreeMap<String, String>,
 }
 
-impl Verdict {
+impl DatabaseCheckResult {
     fn new(
         environment: Option<String>,
         polled: Result<Arc<Snapshot>, StoreError>,
-        setup: &Setup,
+        setup: &ConsoleSettings,
     ) -> Self {
         let snapshot = match polled {
             Ok(snapshot) => snapshot,
@@ -132,25 +138,30 @@ impl Verdict {
                 );
             }
         };
-        let situation = Situation::new(Arc::clone(&snapshot));
-        let assessment = situation.assessment(&setup.normals).clone();
+        let situation = AssessedSnapshot::new(Arc::clone(&snapshot));
+        let assessment = situation.alarm_assessment(&setup.normals).clone();
         let causes = match assessment.waiting {
-            Some(_) => situation.causes(setup.context.policy.stuck_after).to_vec(),
+            Some(_) => situation
+                .records_by_cause(setup.context.policy.stuck_after)
+                .to_vec(),
             None => Vec::new(),
         };
         let why = causes
             .first()
-            .map(|first| format!("{} of them: {}", first.count(), first.why));
+            .map(|first| format!("{} of them: {}", first.count_label(), first.why));
         let more = why
             .into_iter()
-            .chain(waiting_sentence(&snapshot, snapshot.db_now));
-        let more = more.chain(alarm::decided::remark(&snapshot, &assessment));
+            .chain(pending_approvals_sentence(&snapshot, snapshot.db_now));
+        let more = more.chain(alarm::decided::waiting_for_service_remark(
+            &snapshot,
+            &assessment,
+        ));
         let is_unasked = assessment.alarms.is_empty() && snapshot.live.is_empty();
-        let worst = alarm::check_line(&assessment, snapshot.db_now);
-        let more = more.chain(responses::sentence(&snapshot, &worst));
-        let more = more.chain(live::sentences(&snapshot));
-        let more = more.chain(live::unfinished(&snapshot, &worst));
-        let more = more.chain(is_unasked.then(|| live::NO_PROVIDER.to_owned()));
+        let worst = alarm::check_command_status_line(&assessment, snapshot.db_now);
+        let more = more.chain(responses::describe_http_response_counts(&snapshot, &worst));
+        let more = more.chain(live::reconciliation_sentences(&snapshot));
+        let more = more.chain(live::describe_partial_reconciliations(&snapshot, &worst));
+        let more = more.chain(is_unasked.then(|| live::NO_PROVIDER_MESSAGE.to_owned()));
         let more = more.chain(snapshot.remarks.clone());
         let line = more.fold(worst, |line, more| format!("{line} {more}."));
         Self {
@@ -185,15 +196,15 @@ impl Verdict {
         self.assessed.as_ref().map(|(_, snapshot)| &**snapshot)
     }
 
-    /// The number of plans that wait for approval, or `None` if that is not known. It does not
-    /// affect the level.
-    fn waiting(&self) -> Option<usize> {
-        Some(waiting(self.snapshot()?)?.len())
+    /// The number of resume plans that wait for approval, or `None` if that is not known. It does not affect the alarm
+    /// level.
+    fn plans_awaiting_approval(&self) -> Option<usize> {
+        Some(requests_awaiting_approval(self.snapshot()?)?.len())
     }
 
-    /// The number of decisions that the team's service has yet to carry out; `None` when that is not known.
-    fn waiting_for_service(&self) -> Option<usize> {
-        Some(waiting_for_service(self.snapshot()?)?.len())
+    /// The number of resume decisions that the payment service has yet to carry out, or `None` if that is not known.
+    fn decisions_awaiting_service(&self) -> Option<usize> {
+        Some(pending_resume_decisions(self.snapshot()?)?.len())
     }
 
     /// Returns the result as JSON. A value that is not known is null, never zero or an empty list.
@@ -203,38 +214,45 @@ impl Verdict {
             json!({
                 "key": format!("{}/{}", part.name, alarm.key),
                 "level": alarm.level,
-                "what": alarm.sentence(),
+                "what": alarm.full_message(),
                 "signal": alarm.signal,
-                "money": sums(&alarm.money),
+                "money": currency_totals_json(&alarm.money),
                 "since": alarm.since,
                 "age_s": alarm.since.zip(self.snapshot()).map(|(since, snapshot)| time::age(since, snapshot.db_now)),
                 "next": alarm.next,
                 "runbook": self.runbooks.get(&alarm.key),
             })
         };
-        let cause = |group: &Group| json!({ "why": group.why, "listed": group.records.len(), "since": group.since });
+        let cause = |group: &RecordsWithSameCause| json!({ "why": group.why, "listed": group.records.len(), "since": group.since });
         json!({
             "level": part.level(),
-            "exit_code": code_of(part.level()).number(),
+            "exit_code": exit_code_for_level(part.level()).number(),
             "line": self.line,
             "environment": self.environment,
             "as_of": self.snapshot().map(|snapshot| snapshot.db_now),
-            "waiting_for_approval": self.waiting(),
-            "waiting_for_service": self.waiting_for_service(),
-            "responses": self.snapshot().map(responses::as_json),
-            "live_reconciliation": self.snapshot().map(live::as_json),
-            "not_at_risk": self.snapshot().and_then(|snapshot| snapshot.set_aside.as_ref()).map(live::set_aside_json),
-            "at_risk": part.assessment.map(|all| risk(&all.at_risk)),
+            "waiting_for_approval": self.plans_awaiting_approval(),
+            "waiting_for_service": self.decisions_awaiting_service(),
+            "responses": self.snapshot().map(responses::response_counts_json),
+            "live_reconciliation": self.snapshot().map(live::live_reconciliation_json),
+            "not_at_risk": self.snapshot().and_then(|snapshot| snapshot.set_aside.as_ref()).map(live::no_risk_payment_counts_json),
+            "at_risk": part.assessment.map(|all| money_at_risk_json(&all.at_risk)),
             "alarms": part.assessment.map(|all| all.alarms.iter().map(alarm).collect::<Value>()),
             "causes": part.assessment.map(|_| self.causes.iter().map(cause).collect::<Value>()),
         })
     }
 }
 
-fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
-    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(Verdict::status).collect();
-    let (level, sentence) = combined::sentence(&parts);
-    let (code, causes) = (code_of(level), combined::causes(&parts));
+fn print_check_results(
+    all: &[DatabaseCheckResult],
+    args: &CheckArgs,
+    out: &mut Out<'_>,
+) -> ExitCode {
+    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(DatabaseCheckResult::status).collect();
+    let (level, sentence) = combined::summarise_databases(&parts);
+    let (code, causes) = (
+        exit_code_for_level(level),
+        combined::causes_across_databases(&parts),
+    );
     let line = causes
         .iter()
         .take(1)
@@ -250,24 +268,25 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
         },
         all,
     ) {
-        (CheckFormat::Prometheus, _) => metrics::prometheus(all),
-        (CheckFormat::Json, [one]) => safe_json(&one.as_json().to_string()),
+        (CheckFormat::Prometheus, _) => metrics::format_prometheus_metrics(all),
+        (CheckFormat::Json, [one]) => escape_invisible_in_json(&one.as_json().to_string()),
         (CheckFormat::Json, _) => {
-            let each: Value = all.iter().map(Verdict::as_json).collect();
+            let each: Value = all.iter().map(DatabaseCheckResult::as_json).collect();
             let whole = json!({ "level": level, "exit_code": code.number(), "line": line, "databases": each });
-            safe_json(&whole.to_string())
+            escape_invisible_in_json(&whole.to_string())
         }
-        (CheckFormat::Text, [one]) => plain(&one.line) + &metrics::performance(all),
-        (CheckFormat::Text, _) => all
-            .iter()
-            .fold(plain(&line) + &metrics::performance(all), |text, one| {
-                format!("{text}\n{} {}", one.status().name, plain(&one.line))
-            }),
+        (CheckFormat::Text, [one]) => {
+            plain(&one.line) + &metrics::format_nagios_performance_data(all)
+        }
+        (CheckFormat::Text, _) => all.iter().fold(
+            plain(&line) + &metrics::format_nagios_performance_data(all),
+            |text, one| format!("{text}\n{} {}", one.status().name, plain(&one.line)),
+        ),
     };
     match &args.output {
-        None => out.block(&text),
-        Some(file) if let Err(why) = replace(file, &text) => {
-            out.error(&format!(
+        None => out.print_lines(&text),
+        Some(file) if let Err(why) = replace_file_atomically(file, &text) => {
+            out.print_error(&format!(
                 "{}: {why}. Name a file in a directory that you can write to.",
                 file.display()
             ));
@@ -279,7 +298,7 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
 }
 
 /// Replaces a file atomically, so that a reader never sees half of it.
-fn replace(file: &Path, text: &str) -> io::Result<()> {
+fn replace_file_atomically(file: &Path, text: &str) -> io::Result<()> {
     let folder = file
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty())
@@ -296,19 +315,19 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
 
 /// Returns the money of all stuck and unknown payments, and the number of those without a known
 /// amount.
-fn risk(at_risk: &AtRisk) -> Value {
-    json!({ "money": sums(&at_risk.money), "unknown_amounts": at_risk.unpriced, "sum": at_risk.money.over() })
+fn money_at_risk_json(at_risk: &MoneyAtRisk) -> Value {
+    json!({ "money": currency_totals_json(&at_risk.money), "unknown_amounts": at_risk.unpriced, "sum": at_risk.money.completeness() })
 }
 
-fn sums(money: &Totals) -> Value {
+fn currency_totals_json(money: &Totals) -> Value {
     money
         .iter()
         .map(|sum| json!({ "currency": sum.currency, "minor": sum.minor }))
         .collect()
 }
 
-/// Returns the Nagios exit code of a level.
-fn code_of(level: Level) -> ExitCode {
+/// Returns the Nagios exit code for an alarm level.
+fn exit_code_for_level(level: Level) -> ExitCode {
     match level {
         Level::Ok => ExitCode::Ok,
         Level::Caution => ExitCode::Finding,

@@ -5,40 +5,40 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::rehearse::last_result::LastResult;
+use super::rehearse::last_result::LastRehearsalResult;
 use crate::shell::open::Console;
 use config::settings::{Settings, SettingsError};
-use console::world::lesson::Practice;
-use console::world::team::Team;
-use console::world::{SecondOperator, Setup};
+use console::world::lesson::PracticeDrillCatalogue;
+use console::world::team::TeamSettings;
+use console::world::{ConsoleSettings, DemoApproverConsole};
 use engine::account::Account;
-use engine::changes::ChangeFeed;
-use engine::live::{Cadence, Persistence, Reconciler};
+use engine::changes::DeployChangeFeed;
+use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::observer::Observer;
-use engine::responses::ResponseFeed;
-use engine::sources::Sources;
+use engine::responses::HttpResponseCountFeed;
+use engine::sources::ExternalDataSources;
 use payments::ids::ProviderName;
-use payments::live::{Status, Summary};
-use payments::policy::ProviderTerms;
-use payments::rates::Rates;
+use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
+use payments::policy::ProviderGuarantees;
+use payments::rates::ResponseCountsPerMinute;
 use payments::time::Seconds;
-use pgconnect::Pooling;
-use pgconnect::Variable;
-use provider::{HttpProvider, Limits, OpenError};
-use store::options::{Lifetime, StoreOptions};
+use pgconnect::ConnectionPoolingMode;
+use pgconnect::EnvVarReader;
+use provider::{HttpProvider, ProviderRequestLimits, ProviderSetupError};
+use store::options::{StoreClientKind, StoreOptions};
 use store::postgres::PgStore;
 
-/// Returns a store for these settings. It has not connected yet.
-pub fn store(settings: &Settings) -> Result<PgStore, SettingsError> {
+/// Returns a PostgreSQL store for these settings. The store has not connected yet.
+pub fn build_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     Ok(PgStore::new(store_options(settings)?))
 }
 
 fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     let address = settings.database.clone()?;
-    let mut options = StoreOptions::at(address);
+    let mut options = StoreOptions::from_address(address);
     options.pooling = match settings.pooling {
-        config::Pooling::Session => Pooling::Session,
-        config::Pooling::Transaction => Pooling::Transaction,
+        config::Pooling::Session => ConnectionPoolingMode::Session,
+        config::Pooling::Transaction => ConnectionPoolingMode::Transaction,
     };
     options.policy = settings.policy.clone();
     options.environment.clone_from(&settings.environment);
@@ -50,22 +50,22 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     Ok(options)
 }
 
-/// Returns a store for a single command, which may wait longer than the console does.
-pub fn patient_store(settings: &Settings) -> Result<PgStore, SettingsError> {
+/// Returns a PostgreSQL store for a one-off command, whose queries may take longer than the console's.
+pub fn build_store_for_command(settings: &Settings) -> Result<PgStore, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
     let mut options = store_options(&patient)?;
     // There is no later poll to fill in the five minutes that `check` reports on.
-    options.rates_back = Rates::WINDOW;
-    options.lifetime = Lifetime::Command;
+    options.rates_back = ResponseCountsPerMinute::RECENT_WINDOW;
+    options.lifetime = StoreClientKind::Command;
     Ok(PgStore::new(options))
 }
 
 /// Opens every configured provider, and returns each result with the provider's name.
-pub fn providers(
+pub fn open_configured_providers(
     settings: &Settings,
-    variable: Variable<'_>,
-) -> Vec<(ProviderName, Result<HttpProvider, OpenError>)> {
+    variable: EnvVarReader<'_>,
+) -> Vec<(ProviderName, Result<HttpProvider, ProviderSetupError>)> {
     settings
         .providers
         .iter()
@@ -75,24 +75,29 @@ pub fn providers(
 
 fn open_provider(
     adapter: &provider::Adapter,
-    variable: Variable<'_>,
-) -> Result<HttpProvider, OpenError> {
-    let provider = HttpProvider::open(adapter.clone(), variable, Limits::default())?;
+    variable: EnvVarReader<'_>,
+) -> Result<HttpProvider, ProviderSetupError> {
+    let provider = HttpProvider::open(adapter.clone(), variable, ProviderRequestLimits::default())?;
     Ok(provider.with_state_directory(state_directory(variable)))
 }
 
 /// Returns the usable provider accounts of one database, and an error message for each of the others.
-pub fn open_accounts(
+pub fn open_provider_accounts(
     settings: &Settings,
     store: &Arc<PgStore>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
 ) -> (Vec<Arc<Account>>, Vec<String>) {
     let (mut accounts, mut unusable) = (Vec::new(), Vec::new());
-    for (_, opened) in providers(settings, variable) {
-        let databases = vec![(settings.name().to_owned(), Arc::clone(store))];
+    for (_, opened) in open_configured_providers(settings, variable) {
+        let databases = vec![(settings.environment_name().to_owned(), Arc::clone(store))];
         match opened {
             Ok(provider) => {
-                accounts.push(account(settings, Arc::new(provider), databases, variable));
+                accounts.push(build_provider_account(
+                    settings,
+                    Arc::new(provider),
+                    databases,
+                    variable,
+                ));
             }
             Err(why) => unusable.push(why.to_string()),
         }
@@ -105,11 +110,11 @@ pub fn open_accounts(
 ///
 /// Databases share a provider, its rate limit and its live reconciliation, because a charge that
 /// one shard does not know may belong to another.
-pub fn consoles(
+pub fn build_consoles(
     all: &[Settings],
     store: fn(&Settings) -> Result<PgStore, SettingsError>,
-    cadence: Cadence,
-    variable: Variable<'_>,
+    cadence: ReconciliationRunMode,
+    variable: EnvVarReader<'_>,
 ) -> (Vec<Result<Console, SettingsError>>, Vec<String>) {
     let stores: Vec<_> = all
         .iter()
@@ -118,7 +123,7 @@ pub fn consoles(
     let store_of = |name: &String| {
         stores
             .iter()
-            .find(|(other, _)| other.name() == name)?
+            .find(|(other, _)| other.environment_name() == name)?
             .1
             .clone()
             .ok()
@@ -129,17 +134,19 @@ pub fn consoles(
     let mut compared = BTreeMap::new();
     let consoles = stores.iter().map(|(settings, store)| {
         let mut providers = Vec::new();
-        let mut sources = Sources {
-            changes: settings.changes.clone().map(ChangeFeed::new),
+        let mut sources = ExternalDataSources {
+            changes: settings.changes.clone().map(DeployChangeFeed::new),
             responses: settings
                 .responses
                 .as_ref()
-                .map(|config| ResponseFeed::start(config, variable)),
-            ..Sources::default()
+                .map(|config| HttpResponseCountFeed::start(config, variable)),
+            ..ExternalDataSources::default()
         };
         for adapter in &settings.providers {
             let open = || open_provider(adapter, variable).map(Arc::new);
-            let left_out = |status| Summary::without_comparison(adapter.name.clone(), status);
+            let left_out = |status| {
+                LiveReconciliationSummary::without_reconciliation(adapter.name.clone(), status)
+            };
             let provider = match opened.entry(adapter.name.clone()).or_insert_with(open) {
                 Ok(provider) => provider,
                 Err(error) => {
@@ -147,22 +154,24 @@ pub fn consoles(
                     sources
                         .live
                         .left_out
-                        .push(left_out(Status::NotKnown { why }));
+                        .push(left_out(LiveReconciliationStatus::NotKnown { why }));
                     continue;
                 }
             };
-            let sharing = settings.sharing(&adapter.name);
+            let sharing = settings.environments_sharing_provider(&adapter.name);
             let selected: Vec<_> = sharing.iter().filter_map(named_store).collect();
             let index = selected
                 .iter()
-                .position(|(name, _)| name == settings.name());
-            let can_compare = provider.lists_by_time()
-                || selected.iter().all(|(_, store)| store.maps_paid_payments());
+                .position(|(name, _)| name == settings.environment_name());
+            let can_compare = provider.can_list_charges_by_time()
+                || selected
+                    .iter()
+                    .all(|(_, store)| store.has_paid_status_mapping());
             let is_complete = selected.len() == sharing.len();
             let key = (adapter.name.clone(), sharing.clone());
-            let shared = accounts
-                .entry(key.clone())
-                .or_insert_with(|| account(settings, Arc::clone(provider), selected, variable));
+            let shared = accounts.entry(key.clone()).or_insert_with(|| {
+                build_provider_account(settings, Arc::clone(provider), selected, variable)
+            });
             providers.push(Arc::clone(shared));
             let why = match index.filter(|_| is_complete) {
                 Some(_) if !can_compare => format!(
@@ -188,7 +197,7 @@ pub fn consoles(
             sources
                 .live
                 .left_out
-                .push(left_out(Status::Partial { why }));
+                .push(left_out(LiveReconciliationStatus::Partial { why }));
         }
         let Settings {
             acting,
@@ -198,13 +207,14 @@ pub fn consoles(
             team,
             ..
         } = (*settings).clone();
-        let team = Team {
-            rehearsal: LastResult::of(settings, variable).map(|last| last.dated()),
+        let team = TeamSettings {
+            rehearsal: LastRehearsalResult::load_for_settings(settings, variable)
+                .map(|last| last.text_with_date()),
             ..team
         };
-        let (second, practice) = (SecondOperator::None, Practice::default());
-        let setup = Setup {
-            context: settings.context(),
+        let (second, practice) = (DemoApproverConsole::None, PracticeDrillCatalogue::default());
+        let setup = ConsoleSettings {
+            context: settings.safety_check_context(),
             acting,
             look,
             poll_every,
@@ -228,28 +238,28 @@ pub fn consoles(
     )
 }
 
-fn account(
+fn build_provider_account(
     settings: &Settings,
     provider: Arc<HttpProvider>,
     databases: Vec<(String, Arc<PgStore>)>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
 ) -> Arc<Account> {
     let names = settings.providers.iter().map(|other| other.name.clone());
     let directory = state_directory(variable).map(|state| state.join("live"));
-    let mut unselected_databases = settings.sharing(provider.name());
+    let mut unselected_databases = settings.environments_sharing_provider(provider.name());
     unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
-    Account::new(engine::account::Setup {
+    Account::new(engine::account::ProviderAccountSetup {
         other_providers: names.filter(|name| name != provider.name()).collect(),
         provider,
         policy: settings.policy.clone(),
         databases,
         unselected_databases,
-        persistence: Persistence::Stored { directory },
+        persistence: ReconciliationPersistence::Stored { directory },
     })
 }
 
 /// The directory `$XDG_STATE_HOME/unstuck`, by default under `~/.local/state`.
-pub fn state_directory(variable: Variable<'_>) -> Option<PathBuf> {
+pub fn state_directory(variable: EnvVarReader<'_>) -> Option<PathBuf> {
     let absolute = |name| {
         variable(name)
             .map(PathBuf::from)
@@ -261,7 +271,10 @@ pub fn state_directory(variable: Variable<'_>) -> Option<PathBuf> {
 }
 
 /// Returns a provider's guarantees. A provider that is not configured has none.
-pub fn terms(settings: &Settings, provider: Option<&ProviderName>) -> ProviderTerms {
+pub fn provider_guarantees(
+    settings: &Settings,
+    provider: Option<&ProviderName>,
+) -> ProviderGuarantees {
     settings
         .providers
         .iter()

@@ -6,13 +6,13 @@ use std::path::Path;
 use super::check;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
-use crate::shell::recording::{CannotRecord, RecordingFile};
+use crate::shell::recording::{RecordingFile, RecordingStartError};
 use crate::shell::{open, terminal};
 use config::settings::Settings;
-use console::world::Acting;
-use console::world::team::Seat;
-use engine::live::Cadence;
-use pgconnect::Variable;
+use console::world::WriteMode;
+use console::world::team::ConsoleUserRole;
+use engine::live::ReconciliationRunMode;
+use pgconnect::EnvVarReader;
 
 /// Opens the console and runs it until the user quits.
 ///
@@ -20,14 +20,14 @@ use pgconnect::Variable;
 /// before it takes over the terminal.
 pub async fn run(
     all: &[Settings],
-    seat: Seat,
+    seat: ConsoleUserRole,
     record: Option<&Path>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     if all
         .iter()
-        .any(|settings| settings.environment.is_none() && settings.acting == Acting::On)
+        .any(|settings| settings.environment.is_none() && settings.acting == WriteMode::On)
     {
         return Err(Failure::not_known(
             "--act needs a named environment. Add [environments.NAME] with its kind to \
@@ -40,31 +40,35 @@ pub async fn run(
             "--record works on one database at a time. Choose one with -e NAME.",
         ));
     }
-    let (consoles, troubles) =
-        connect::consoles(all, connect::store, Cadence::Continuous, variable);
+    let (consoles, troubles) = connect::build_consoles(
+        all,
+        connect::build_store,
+        ReconciliationRunMode::Continuous,
+        variable,
+    );
     let mut consoles = consoles.into_iter().collect::<Result<Vec<_>, _>>()?;
     // The remaining providers can still be used.
     for why in &troubles {
-        out.error(why);
+        out.print_error(why);
     }
-    if terminal::is_dumb()
-        && seat == Seat::OnCall
+    if terminal::is_dumb_terminal()
+        && seat == ConsoleUserRole::OnCall
         && record.is_none()
         && std::io::stdout().is_terminal()
     {
-        return Ok(check::watch(consoles, out).await);
+        return Ok(check::print_status_continuously(consoles, out).await);
     }
     for console in &mut consoles {
-        (console.setup.team.seat, console.setup.practice) = (seat, crate::demo::offered());
+        (console.setup.team.seat, console.setup.practice) = (seat, crate::demo::available_drills());
     }
-    can_record(record)?;
-    let opened = Box::pin(open::open(
+    check_recording_possible(record)?;
+    let opened = Box::pin(open::run_consoles(
         consoles,
         troubles.into_iter().next(),
-        recording_file(record)?,
+        create_recording_file(record)?,
     ))
     .await;
-    let way_out = if seat == Seat::Support {
+    let way_out = if seat == ConsoleUserRole::Support {
         "Over SSH, connect with ssh -t."
     } else {
         "Without a terminal, use unstuck check."
@@ -73,12 +77,12 @@ pub async fn run(
         Failure::not_known(format!("The terminal cannot be used: {error}. {way_out}"))
     })?;
     for summary in left.iter().filter_map(|model| model.last_summary.as_ref()) {
-        out.error(&format!(
+        out.print_error(&format!(
             "The run ended with {summary} For details, run unstuck audit export."
         ));
     }
     for (id, request, outcome) in left.into_iter().filter_map(|model| model.last_outcome) {
-        out.error(&format!(
+        out.print_error(&format!(
             "{} of {id}: {}. For details, run unstuck audit export.",
             request.title(),
             outcome.as_str()
@@ -89,9 +93,9 @@ pub async fn run(
 
 /// Checks that the console can be recorded to this file. It creates nothing, so a failed start
 /// leaves no empty file.
-pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
+pub(crate) fn check_recording_possible(file: Option<&Path>) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
-    RecordingFile::free(file).map_err(|why| not_recorded(&why))?;
+    RecordingFile::check_name_is_unused(file).map_err(|why| recording_failure(&why))?;
     if std::io::stdout().is_terminal() {
         Ok(())
     } else {
@@ -103,16 +107,16 @@ pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
 
 /// Creates the file for `--record` at the start, so that a failure is not discovered after the
 /// session.
-pub(crate) fn recording_file(file: Option<&Path>) -> Result<Option<RecordingFile>, Failure> {
+pub(crate) fn create_recording_file(file: Option<&Path>) -> Result<Option<RecordingFile>, Failure> {
     file.map(RecordingFile::create)
         .transpose()
-        .map_err(|why| not_recorded(&why))
+        .map_err(|why| recording_failure(&why))
 }
 
-fn not_recorded(why: &CannotRecord) -> Failure {
+fn recording_failure(why: &RecordingStartError) -> Failure {
     let message = format!("--record: {why}");
     match why {
-        CannotRecord::Exists(_) => Failure::finding(message),
-        CannotRecord::Unwritable { .. } => Failure::not_known(message),
+        RecordingStartError::Exists(_) => Failure::problem_or_refusal(message),
+        RecordingStartError::Unwritable { .. } => Failure::not_known(message),
     }
 }

@@ -8,19 +8,19 @@ mod responses;
 mod rules;
 
 use super::out::{ExitCode, Out};
-use super::rehearse::last_result::LastResult;
+use super::rehearse::last_result::LastRehearsalResult;
 use crate::cli::connect;
-use config::settings::{OPERATOR, Settings};
-use console::world::Acting;
+use config::settings::{OPERATOR_VARIABLE, Settings};
+use console::world::WriteMode;
 use engine::clock;
-use guard::server::{KEY_STORE_FIX, UNMAPPED_KEY_STORE};
-use mapping::own_rules::Replacement;
-use pgconnect::Variable;
-use rehearsal::summary::Standing;
+use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
+use mapping::own_rules::QueryFileOutcome;
+use pgconnect::EnvVarReader;
+use rehearsal::summary::LastRehearsalStatus;
 use store::postgres::PgStore;
-use store::record_checks::RecordProblems;
+use store::record_checks::IdempotencyMappingProblems;
 
-/// The result of one check.
+/// The outcome of one check of `unstuck doctor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CheckState {
     /// The check passed.
@@ -36,8 +36,9 @@ pub enum CheckState {
 }
 
 impl CheckState {
-    /// The position of a problem in the output, or `None` if it is no problem.
-    fn urgency(self) -> Option<u8> {
+    /// Returns the sort position of a problem in the output of `unstuck doctor`, or `None` if this outcome is not a
+    /// problem.
+    fn problem_sort_rank(self) -> Option<u8> {
         match self {
             Self::Wrong => Some(0),
             Self::NotKnown => Some(1),
@@ -47,18 +48,18 @@ impl CheckState {
     }
 }
 
-/// One line of the output.
+/// The result of one check of `unstuck doctor`, which is one line of its output.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finding {
+pub struct DoctorFinding {
     pub standing: CheckState,
-    /// The subject of the check and its result.
+    /// The text that says what was checked and what was found.
     pub what: String,
     pub fix: Option<String>,
 }
 
-impl Finding {
+impl DoctorFinding {
     /// A check that passed.
-    pub fn good(what: impl Into<String>) -> Self {
+    pub fn check_passed(what: impl Into<String>) -> Self {
         Self {
             standing: CheckState::Good,
             what: what.into(),
@@ -66,7 +67,7 @@ impl Finding {
         }
     }
 
-    pub fn wrong(what: impl Into<String>, fix: impl Into<String>) -> Self {
+    pub fn check_failed(what: impl Into<String>, fix: impl Into<String>) -> Self {
         Self {
             standing: CheckState::Wrong,
             what: what.into(),
@@ -84,9 +85,9 @@ impl Finding {
     }
 }
 
-/// The checks that are printed.
+/// Selects which checks are printed: only the problems, or all of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Detail {
+pub enum DoctorVerbosity {
     Problems,
     Everything,
 }
@@ -94,35 +95,47 @@ pub enum Detail {
 /// Runs every check. It prints the problems first, and then what was checked and for whom.
 pub async fn run(
     settings: &Settings,
-    detail: Detail,
-    variable: Variable<'_>,
+    detail: DoctorVerbosity,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> ExitCode {
-    let mut findings = vec![configuration(settings), person(settings)];
-    findings.extend(LastResult::of(settings, variable).map(|last| rehearsal(&last)));
+    let mut findings = vec![check_configuration(settings), check_operator_name(settings)];
+    findings.extend(
+        LastRehearsalResult::load_for_settings(settings, variable)
+            .map(|last| check_last_rehearsal(&last)),
+    );
     let always_shown = findings.len();
-    let store = match connect::patient_store(settings) {
+    let store = match connect::build_store_for_command(settings) {
         Ok(store) => {
-            findings.extend(database(&store, settings).await);
-            store.facts().map(|_| store)
+            findings.extend(check_database(&store, settings).await);
+            store.cached_server_info().map(|_| store)
         }
         Err(error) => {
-            findings.push(database::no_store(&error, settings));
+            findings.push(database::report_unusable_database_url(&error, settings));
             None
         }
     };
-    findings.extend(Box::pin(providers::findings(settings, store.as_ref(), variable)).await);
+    findings.extend(
+        Box::pin(providers::check_providers(
+            settings,
+            store.as_ref(),
+            variable,
+        ))
+        .await,
+    );
     if let Some(config) = &settings.responses {
-        findings.extend(responses::findings(config, variable).await);
+        findings.extend(responses::check_http_response_count_source(config, variable).await);
     }
     let (problems, others): (Vec<_>, Vec<_>) = findings
         .iter()
         .enumerate()
-        .partition(|(_, one)| one.standing.urgency().is_some());
-    let mut shown: Vec<&Finding> = problems.into_iter().map(|(_, one)| one).collect();
-    shown.sort_by_key(|one| one.standing.urgency());
-    let is_shown = |(nth, one): &(usize, &Finding)| {
-        *nth < always_shown || one.what.starts_with("actions:") || detail == Detail::Everything
+        .partition(|(_, one)| one.standing.problem_sort_rank().is_some());
+    let mut shown: Vec<&DoctorFinding> = problems.into_iter().map(|(_, one)| one).collect();
+    shown.sort_by_key(|one| one.standing.problem_sort_rank());
+    let is_shown = |(nth, one): &(usize, &DoctorFinding)| {
+        *nth < always_shown
+            || one.what.starts_with("actions:")
+            || detail == DoctorVerbosity::Everything
     };
     let (listed, hidden): (Vec<_>, Vec<_>) = others.into_iter().partition(is_shown);
     shown.extend(listed.into_iter().map(|(_, one)| one));
@@ -134,9 +147,9 @@ pub async fn run(
             CheckState::Wrong => "!!",
             CheckState::NotKnown => " ?",
         };
-        out.line(&format!("{sign}  {}", finding.what));
+        out.print_line(&format!("{sign}  {}", finding.what));
         if let Some(fix) = &finding.fix {
-            out.line(&format!("      fix: {fix}"));
+            out.print_line(&format!("      fix: {fix}"));
         }
     }
     if !hidden.is_empty() {
@@ -144,21 +157,22 @@ pub async fn run(
             .iter()
             .filter(|(_, one)| one.standing == CheckState::Good)
             .count();
-        out.line(&format!(
+        out.print_line(&format!(
             "Other checks passed: {passed}. Features that are off: {}. To list them, add --verbose.",
             hidden.len() - passed
         ));
     }
-    code(&findings)
+    exit_code(&findings)
 }
 
-/// No result of a rehearsal changes the exit code, so a configuration that passed before still does.
-fn rehearsal(last: &LastResult) -> Finding {
+/// Reports the result of the last `unstuck rehearse`. It is at worst a warning and never changes the exit code, so a
+/// configuration that passed before still does.
+fn check_last_rehearsal(last: &LastRehearsalResult) -> DoctorFinding {
     let what = format!("rehearsal: {}", last.text);
-    if last.standing == Standing::Agreed {
-        return Finding::good(what);
+    if last.standing == LastRehearsalStatus::Agreed {
+        return DoctorFinding::check_passed(what);
     }
-    Finding {
+    DoctorFinding {
         standing: CheckState::Warning,
         what,
         fix: Some("run unstuck rehearse".to_owned()),
@@ -166,7 +180,7 @@ fn rehearsal(last: &LastResult) -> Finding {
 }
 
 /// Returns the exit code. A failed check takes precedence over one that could not be completed.
-fn code(findings: &[Finding]) -> ExitCode {
+fn exit_code(findings: &[DoctorFinding]) -> ExitCode {
     let any = |standing| findings.iter().any(|finding| finding.standing == standing);
     if any(CheckState::Wrong) {
         ExitCode::Finding
@@ -177,17 +191,17 @@ fn code(findings: &[Finding]) -> ExitCode {
     }
 }
 
-fn configuration(settings: &Settings) -> Finding {
+fn check_configuration(settings: &Settings) -> DoctorFinding {
     let file = settings.file.as_ref().map_or_else(
         || "no file found, so the defaults are used".to_owned(),
         |file| file.display().to_string(),
     );
     match &settings.environment {
-        Some(place) => Finding::good(format!(
+        Some(place) => DoctorFinding::check_passed(format!(
             "configuration: {file}; environment {place} ({})",
-            place.kind.band()
+            place.kind.banner_label()
         )),
-        None => Finding::wrong(
+        None => DoctorFinding::check_failed(
             format!("configuration: {file}; no environment is configured"),
             "add [environments.NAME], as in unstuck.example.toml. The name must match the \
              one installed in the database",
@@ -195,62 +209,74 @@ fn configuration(settings: &Settings) -> Finding {
     }
 }
 
-fn person(settings: &Settings) -> Finding {
+fn check_operator_name(settings: &Settings) -> DoctorFinding {
     let acting = match settings.acting {
-        Acting::On => "changes are allowed (--act)",
-        Acting::Off => "look-ups only (no --act)",
+        WriteMode::On => "changes are allowed (--act)",
+        WriteMode::Off => "look-ups only (no --act)",
     };
     if settings.operator.as_str() == "unnamed" {
-        Finding::wrong(
+        DoctorFinding::check_failed(
             format!("operator: no name is set; {acting}"),
-            format!("set {OPERATOR} to your name, which is stored with your holds and notes"),
+            format!(
+                "set {OPERATOR_VARIABLE} to your name, which is stored with your holds and notes"
+            ),
         )
     } else {
-        Finding::good(format!("operator: {}; {acting}", settings.operator))
+        DoctorFinding::check_passed(format!("operator: {}; {acting}", settings.operator))
     }
 }
 
 /// Connects and polls once, and returns the results of all database checks.
-async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
+async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFinding> {
     let mut facts = match store.connect().await {
         Ok(facts) => facts,
-        Err(error) => return vec![database::no_connection(&error, settings)],
+        Err(error) => return vec![database::report_connection_failure(&error, settings)],
     };
     if settings.responses.is_some() {
-        responses::drop_table_notes(&mut facts);
+        responses::drop_response_table_off_notes(&mut facts);
     }
-    let mut findings = database::facts(&facts, settings);
-    findings.extend(facts.unmapped_key_stores.iter().map(|table| Finding {
+    let mut findings = database::check_database_server_setup(&facts, settings);
+    findings.extend(facts.unmapped_key_stores.iter().map(|table| DoctorFinding {
         standing: CheckState::Warning,
-        what: format!("table {table} {UNMAPPED_KEY_STORE}"),
-        fix: Some(KEY_STORE_FIX.to_owned()),
+        what: format!("table {table} {UNMAPPED_KEY_TABLE_MESSAGE}"),
+        fix: Some(UNMAPPED_KEY_TABLE_ADVICE.to_owned()),
     }));
     if facts.environment.is_some() {
-        findings.push(database::installed(store.differences().await));
+        findings.push(database::check_installed_schema(
+            store.installed_schema_differences().await,
+        ));
     }
-    findings.extend(database::mapping(store.mapping_problems().await));
-    let records = store.record_problems().await;
-    findings.extend(database::mapping(records.map(RecordProblems::all)));
+    findings.extend(database::report_mapping_problems(
+        store.table_mapping_problems().await,
+    ));
+    let records = store.check_idempotency_mapping().await;
+    findings.extend(database::report_mapping_problems(
+        records.map(IdempotencyMappingProblems::into_problem_list),
+    ));
     let unanswered = |why: String| {
-        Finding::not_known(
+        DoctorFinding::not_known(
             why,
             "see the error above. A slow poll is often caused by a missing index",
         )
     };
     match store.poll().await {
         Ok(snapshot) => {
-            findings.push(database::clock(
+            findings.push(database::check_clock_skew(
                 snapshot.db_now,
                 clock::now(),
                 settings.policy.skew,
             ));
             if settings.responses.is_none() {
-                findings.extend(responses::how_to_turn_on(&snapshot));
+                findings.extend(responses::advice_to_enable_response_rates(&snapshot));
             }
-            findings.extend(rules::findings(&settings.rules, &facts, &snapshot.rules));
+            findings.extend(rules::check_custom_rules(
+                &settings.rules,
+                &facts,
+                &snapshot.rules,
+            ));
             findings.extend(
                 snapshot
-                    .unanswered()
+                    .failed_queries()
                     .first()
                     .map(|(_, why)| unanswered(format!("test poll: {why}"))),
             );
@@ -258,37 +284,42 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
                 snapshot
                     .warnings
                     .into_iter()
-                    .map(|warning| Finding::not_known(warning.what, warning.next)),
+                    .map(|warning| DoctorFinding::not_known(warning.what, warning.next)),
             );
             let fix = "check each of these settings in the configuration file, then remove it from \
              not_confirmed";
             // A schema version mismatch is already reported on its own line.
             let version = store.schema_version().await.ok();
-            let replacements = store.replacements().await.unwrap_or_default();
+            let replacements = store.query_file_replacements().await.unwrap_or_default();
             let left_out: Vec<String> = replacements
                 .iter()
-                .filter_map(Replacement::warning)
+                .filter_map(QueryFileOutcome::warning)
                 .collect();
-            findings.extend(replacements.iter().map(database::replacement));
-            let upgrade = version.and_then(store::version::SchemaVersion::mismatch);
+            findings.extend(replacements.iter().map(database::report_query_file_use));
+            let upgrade = version.and_then(store::version::SchemaVersion::version_mismatch_message);
             findings.extend(
                 snapshot
                     .remarks
                     .into_iter()
                     .filter(|remark| Some(remark) != upgrade.as_ref() && !left_out.contains(remark))
-                    .map(|guesses| Finding::not_known(guesses, fix)),
+                    .map(|guesses| DoctorFinding::not_known(guesses, fix)),
             );
         }
         Err(error) => findings.push(unanswered(format!("test poll: {error}"))),
     }
-    let later = store.later_order_statuses().await.unwrap_or_default();
+    let later = store
+        .unmapped_post_payment_statuses()
+        .await
+        .unwrap_or_default();
     findings.extend(later.iter().map(|status| {
-        Finding::good(format!(
+        DoctorFinding::check_passed(format!(
             "order status {status} follows payment and raises no alarm. Add it to `paid` in \
              the mapping's orders"
         ))
     }));
-    findings.extend(database::indexes(store.missing_indexes().await));
+    findings.extend(database::report_missing_indexes(
+        store.missing_indexes().await,
+    ));
     findings
 }
 

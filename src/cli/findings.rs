@@ -10,19 +10,19 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
 use crate::shell::open::Console;
 use config::settings::Settings;
-use console::world::Acting;
-use engine::live::Cadence;
-use engine::observer::Depth;
-use guard::acknowledgement::{self, Subject};
+use console::world::WriteMode;
+use engine::live::ReconciliationRunMode;
+use engine::observer::SnapshotDepth;
+use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::log::Outcome;
 use guard::plan::OperatorInput;
 use monitor::snapshot::Snapshot;
-use payments::live::{FindingKey, is_live_rule};
+use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
 use payments::policy::Context;
 use payments::rule::RuleState;
 use payments::settlement::Break;
 use payments::text::safe_text;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
@@ -46,14 +46,14 @@ pub struct AcknowledgeArgs {
     pub ticket: String,
 }
 
-/// One database after live reconciliation has run.
-struct Compared {
+/// The console and snapshot of one database after its live reconciliation with the providers has run.
+struct ReconciledDatabase {
     console: Console,
     snapshot: Snapshot,
 }
 
-impl Compared {
-    fn mismatches(&self) -> &[Break] {
+impl ReconciledDatabase {
+    fn settlement_mismatches(&self) -> &[Break] {
         let reports = self.snapshot.reconciliation.value();
         reports.map_or(&[], |all| &all.breaks)
     }
@@ -63,16 +63,21 @@ impl Compared {
         reports.is_some_and(|all| all.is_truncated)
     }
 
-    /// Every open finding, with the id that names it on the command line.
-    fn subjects(&self) -> impl Iterator<Item = (String, Subject)> {
+    /// Returns every open reconciliation finding, with the id that names it on the command line.
+    fn open_findings_with_ids(&self) -> impl Iterator<Item = (String, FindingToAcknowledge)> {
         let live = self.snapshot.live.iter().flat_map(|one| &one.findings);
-        let live = live.map(|one| (one.charge.to_string(), Subject::from(one)));
-        let reported = self.mismatches().iter();
-        live.chain(reported.map(|one| (FindingKey::of_mismatch(one).to_string(), one.into())))
+        let live = live.map(|one| (one.charge.to_string(), FindingToAcknowledge::from(one)));
+        let reported = self.settlement_mismatches().iter();
+        live.chain(reported.map(|one| {
+            (
+                FindingAcknowledgementKey::for_settlement_break(one).to_string(),
+                one.into(),
+            )
+        }))
     }
 
-    /// Returns why there may be more findings than are listed.
-    fn warning(&self) -> Option<String> {
+    /// Returns why there may be more reconciliation findings than are listed.
+    fn why_findings_may_be_incomplete(&self) -> Option<String> {
         if self.are_mismatches_truncated() {
             return Some("only the oldest settlement breaks were read".to_owned());
         }
@@ -80,120 +85,145 @@ impl Compared {
             return Some("no provider is configured. Add [providers.NAME]".to_owned());
         }
         let rules = self.snapshot.rules.iter();
-        let mut live = rules.filter(|report| is_live_rule(&report.rule.id));
+        let mut live = rules.filter(|report| is_live_reconciliation_rule(&report.rule.id));
         let warning = live.find_map(|report| match &report.state {
             RuleState::NotKnown { why } | RuleState::Off { why } => Some(why.clone()),
             RuleState::Holds { .. } | RuleState::Violated { .. } => None,
         });
-        warning.or_else(|| Some(self.snapshot.reconciliation.unanswered()?.to_owned()))
+        warning.or_else(|| Some(self.snapshot.reconciliation.not_known_reason()?.to_owned()))
     }
 }
 
-async fn compare(all: &[Settings], variable: Variable<'_>) -> Result<Vec<Compared>, Failure> {
-    let (consoles, _) = connect::consoles(all, connect::patient_store, Cadence::Once, variable);
+async fn reconcile_all_databases(
+    all: &[Settings],
+    variable: EnvVarReader<'_>,
+) -> Result<Vec<ReconciledDatabase>, Failure> {
+    let (consoles, _) = connect::build_consoles(
+        all,
+        connect::build_store_for_command,
+        ReconciliationRunMode::Once,
+        variable,
+    );
     let mut compared = Vec::new();
     for console in consoles {
-        compared.push(compare_one(console?));
+        compared.push(reconcile_database(console?));
     }
     join_all(compared).await.into_iter().collect()
 }
 
-async fn compare_one(console: Console) -> Result<Compared, Failure> {
-    let snapshot = console.observer.observe(Depth::Reconciled).await;
-    let snapshot = snapshot.map_err(Failure::no_answer)?;
-    Ok(Compared { console, snapshot })
+async fn reconcile_database(console: Console) -> Result<ReconciledDatabase, Failure> {
+    let snapshot = console
+        .observer
+        .take_snapshot(SnapshotDepth::Reconciled)
+        .await;
+    let snapshot = snapshot.map_err(Failure::result_undetermined)?;
+    Ok(ReconciledDatabase { console, snapshot })
 }
 
-pub async fn list(
+pub async fn list_findings(
     args: &FindingsArgs,
     all: &[Settings],
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let compared = compare(all, variable).await?;
+    let compared = reconcile_all_databases(all, variable).await?;
     if args.json {
-        let databases: Value = compared.iter().map(as_json).collect();
-        out.json(&json!({ "databases": databases }));
+        let databases: Value = compared.iter().map(findings_json).collect();
+        out.print_json(&json!({ "databases": databases }));
     } else {
         for database in &compared {
             if compared.len() > 1 {
-                out.line(&database.console.setup.context.environment.name);
+                out.print_line(&database.console.setup.context.environment.name);
             }
-            print(database, out);
+            print_findings(database, out);
         }
     }
-    if compared.iter().any(|one| one.subjects().next().is_some()) {
+    if compared
+        .iter()
+        .any(|one| one.open_findings_with_ids().next().is_some())
+    {
         return Ok(ExitCode::Finding);
     }
-    match compared.iter().find_map(Compared::warning) {
-        Some(why) => Err(Failure::no_answer(why)),
+    match compared
+        .iter()
+        .find_map(ReconciledDatabase::why_findings_may_be_incomplete)
+    {
+        Some(why) => Err(Failure::result_undetermined(why)),
         None => Ok(ExitCode::Ok),
     }
 }
 
-fn print(database: &Compared, out: &mut Out<'_>) {
+fn print_findings(database: &ReconciledDatabase, out: &mut Out<'_>) {
     let snapshot = &database.snapshot;
     for finding in snapshot.live.iter().flat_map(|one| &one.findings) {
         let order = finding.order.as_ref();
         let order = order.map(|id| format!(" Order {id}.")).unwrap_or_default();
-        let description = Subject::from(finding).description;
-        let line = format!("{} {description}.{order}", finding.kind.rule());
-        out.line(&safe_text(&line));
+        let description = FindingToAcknowledge::from(finding).description;
+        let line = format!("{} {description}.{order}", finding.kind.rule_id());
+        out.print_line(&safe_text(&line));
         if let Some(link) = &finding.dashboard {
-            out.line(&safe_text(&format!("   {link}")));
+            out.print_line(&safe_text(&format!("   {link}")));
         }
     }
-    for mismatch in database.mismatches() {
-        out.line(&safe_text(&Subject::from(mismatch).description));
+    for mismatch in database.settlement_mismatches() {
+        out.print_line(&safe_text(
+            &FindingToAcknowledge::from(mismatch).description,
+        ));
     }
     for summary in &snapshot.live {
-        if let Some(sentence) = summary.sentence(snapshot.db_now) {
-            out.line(&format!("{sentence}."));
+        if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
+            out.print_line(&format!("{sentence}."));
         }
     }
-    if let (Some(_), Some(why)) = (database.subjects().next(), database.warning()) {
-        out.line(&safe_text(&format!("There may be more findings: {why}")));
+    if let (Some(_), Some(why)) = (
+        database.open_findings_with_ids().next(),
+        database.why_findings_may_be_incomplete(),
+    ) {
+        out.print_line(&safe_text(&format!("There may be more findings: {why}")));
     }
 }
 
-fn as_json(database: &Compared) -> Value {
+fn findings_json(database: &ReconciledDatabase) -> Value {
     let snapshot = &database.snapshot;
     let live = snapshot.live.iter();
     let live = live.map(|summary| summary_json(summary, snapshot.db_now, usize::MAX));
     let mismatch = |one: &Break| {
-        let subject = Subject::from(one);
+        let subject = FindingToAcknowledge::from(one);
         json!({ "id": subject.key, "kind": one.kind, "charge": one.provider_ref, "what": subject.description })
     };
     json!({
         "environment": database.console.setup.context.environment.name,
         "live_reconciliation": live.collect::<Value>(),
-        "settlement_mismatches": database.mismatches().iter().map(mismatch).collect::<Value>(),
+        "settlement_mismatches": database.settlement_mismatches().iter().map(mismatch).collect::<Value>(),
         "settlement_mismatches_truncated": database.are_mismatches_truncated(),
     })
 }
 
-pub async fn acknowledge(
+pub async fn acknowledge_finding(
     args: &AcknowledgeArgs,
     all: &[Settings],
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     if all
         .iter()
-        .any(|settings| settings.environment.is_none() || settings.acting == Acting::Off)
+        .any(|settings| settings.environment.is_none() || settings.acting == WriteMode::Off)
     {
-        return Err(Failure::finding(
+        return Err(Failure::problem_or_refusal(
             "Nothing was changed. This command needs --act and an environment that is named \
              in the configuration.",
         ));
     }
-    let compared = compare(all, variable).await?;
-    let (database, subject) = find(&compared, args.id.trim())?;
+    let compared = reconcile_all_databases(all, variable).await?;
+    let (database, subject) = find_open_finding(&compared, args.id.trim())?;
     let Console {
         observer, setup, ..
     } = &database.console;
     let store = observer.store();
-    let facts = store.connect().await.map_err(Failure::no_answer)?;
+    let facts = store
+        .connect()
+        .await
+        .map_err(Failure::result_undetermined)?;
     let context = Context {
         role: facts.role.clone(),
         ..setup.context.clone()
@@ -203,31 +233,38 @@ pub async fn acknowledge(
         ticket: args.ticket.clone(),
         ..OperatorInput::default()
     };
-    let checked = acknowledgement::acknowledge(&subject, &input, &facts, &context)
-        .map_err(|refused| Failure::finding(refused.to_string()))?;
-    match store.acknowledge(checked).await {
+    let checked = acknowledgement::acknowledge_finding(&subject, &input, &facts, &context)
+        .map_err(|refused| Failure::problem_or_refusal(refused.to_string()))?;
+    match store.acknowledge_finding(checked).await {
         Outcome::Done { .. } => {
-            out.line(&safe_text(&format!(
+            out.print_line(&safe_text(&format!(
                 "Acknowledged: {}",
                 subject.description
             )));
             Ok(ExitCode::Ok)
         }
-        Outcome::Refused { why } | Outcome::Conflict { why } => Err(Failure::finding(why)),
-        Outcome::Unknown { why, .. } => Err(Failure::no_answer(why)),
+        Outcome::Refused { why } | Outcome::Conflict { why } => {
+            Err(Failure::problem_or_refusal(why))
+        }
+        Outcome::Unknown { why, .. } => Err(Failure::result_undetermined(why)),
     }
 }
 
-fn find<'c>(compared: &'c [Compared], id: &str) -> Result<(&'c Compared, Subject), Failure> {
-    let mut found: Vec<(&Compared, Subject)> = Vec::new();
+fn find_open_finding<'c>(
+    compared: &'c [ReconciledDatabase],
+    id: &str,
+) -> Result<(&'c ReconciledDatabase, FindingToAcknowledge), Failure> {
+    let mut found: Vec<(&ReconciledDatabase, FindingToAcknowledge)> = Vec::new();
     for database in compared {
-        let named = database.subjects().filter(|(name, _)| name == id);
+        let named = database
+            .open_findings_with_ids()
+            .filter(|(name, _)| name == id);
         found.extend(named.map(|(_, subject)| (database, subject)));
     }
     // A charge without a row is shown under every database.
     found.dedup_by(|one, other| one.1 == other.1);
     if found.len() > 1 {
-        return Err(Failure::finding(format!(
+        return Err(Failure::problem_or_refusal(format!(
             "Several databases have a finding {id}. Choose one with -e NAME."
         )));
     }
@@ -235,6 +272,6 @@ fn find<'c>(compared: &'c [Compared], id: &str) -> Result<(&'c Compared, Subject
         let why = format!(
             "There is no open finding {id}. To list the open findings, run unstuck findings."
         );
-        Failure::finding(why)
+        Failure::problem_or_refusal(why)
     })
 }

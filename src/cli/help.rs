@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use clap::Command;
 
-/// The tasks, each with its commands. A test checks that every command has one.
-const TASKS: [(&str, &[&str]); 6] = [
+/// The task headings of the help page, each with its commands. A test checks that every command is under one.
+const COMMANDS_BY_TASK: [(&str, &[&str]); 6] = [
     ("Handle an incident", &["list", "show", "resume", "report"]),
     ("Answer a ticket", &["ticket", "triage"]),
     (
@@ -20,12 +20,12 @@ const TASKS: [(&str, &[&str]); 6] = [
     ("Reference", &["provider", "config-schema", "completions"]),
 ];
 
-const NAME_WIDTH: usize = 15;
+const COMMAND_NAME_COLUMN_WIDTH: usize = 15;
 
 /// Replaces the flat list of commands in the help of `command`.
-pub fn grouped_by_task(command: Command) -> Command {
+pub fn group_commands_by_task(command: Command) -> Command {
     let mut groups = String::new();
-    for (task, names) in TASKS {
+    for (task, names) in COMMANDS_BY_TASK {
         let _ = writeln!(groups, "{task}:");
         for one in names
             .iter()
@@ -34,7 +34,11 @@ pub fn grouped_by_task(command: Command) -> Command {
             let about = one.get_about().map(ToString::to_string).unwrap_or_default();
             // The command's own help has the rest of the sentence.
             let summary = about.split([';', ',']).next().unwrap_or_default();
-            let _ = writeln!(groups, "  {:<NAME_WIDTH$}{summary}", one.get_name());
+            let _ = writeln!(
+                groups,
+                "  {:<COMMAND_NAME_COLUMN_WIDTH$}{summary}",
+                one.get_name()
+            );
         }
         groups.push('\n');
     }
@@ -54,7 +58,7 @@ mod tests {
     fn every_command_belongs_to_one_task() {
         let command = Cli::command();
         let mut commands: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
-        let mut grouped: Vec<&str> = TASKS
+        let mut grouped: Vec<&str> = COMMANDS_BY_TASK
             .iter()
             .flat_map(|(_, names)| *names)
             .copied()

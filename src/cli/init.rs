@@ -12,63 +12,68 @@ mod search;
 mod setup;
 mod show;
 
-use super::args::{Common, InitArgs};
+use super::args::{CommonArgs, InitArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::{self, last_result};
 use crate::cli::connect;
-use ask::Answers;
+use ask::AnswerReader;
 use config::settings::Settings;
-use discover::commented::{self, LateWorker};
-use discover::write::{self, FinishText, Merged};
+use discover::commented::{self, LateWorkerBehaviour};
+use discover::write::{self, MergedConfig, ResumeConfigText};
 use discover::{
-    Discovery, Finish, Inspector, Learned, environment, provider_check, provider_section,
+    ChargeComparisonFindings, Discovery, Inspector, ProposedResumeWrites, environment,
+    provider_check, provider_section,
 };
-use draft::Draft;
-use guard::server::key_store_warning;
+use draft::ConfigDraft;
+use guard::server::unmapped_key_table_warning;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::evidence::Mode;
 use payments::time::{age, format_duration};
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 use provider::Adapter;
-use rehearsal::history::{Part, Step};
+use rehearsal::history::{OperationRowKind, RehearsedRecoveryStep};
 use rehearsal::report::Report;
-use search::{LookUps, WORKER_LIFE};
-use setup::Setup;
+use search::{DEFAULT_WORKER_LIFETIME, RehearsalLookups};
+use setup::InitContext;
 
-/// Inspects the database, rehearses its guesses, asks what the data cannot tell, and writes the configuration.
+/// Inspects the database, tests the guessed table mapping on finished payments, asks what the data cannot tell, and
+/// writes the configuration.
 pub async fn run(
     args: &InitArgs,
-    common: &Common,
+    common: &CommonArgs,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let store = connect::store(settings)?;
-    let setup = Setup::new(args, common, variable)?;
+    let store = connect::build_store(settings)?;
+    let setup = InitContext::new(args, common, variable)?;
     if !args.json
         && !args.no_preset
-        && Box::pin(setup.use_preset(&store, settings, out)).await? == presets::Outcome::Written
+        && Box::pin(setup.write_matching_preset(&store, settings, out)).await?
+            == presets::PresetOutcome::Written
     {
         return Ok(ExitCode::Ok);
     }
     let inspector = Inspector::new(&store);
     let found = Box::pin(inspector.discover()).await?;
     if args.json {
-        out.json(&json::document(&found.proposal));
+        out.print_json(&json::proposed_mapping_json(&found.proposal));
         return Ok(ExitCode::Ok);
     }
     if found.proposal.payments.is_none() && found.proposal.records.is_none() {
-        return Err(Failure::finding(nothing_found(&found)));
+        return Err(Failure::problem_or_refusal(no_payment_table_message(
+            &found,
+        )));
     }
-    for line in show::lines(&found) {
-        out.line(&line);
+    for line in show::format_proposed_mapping_table(&found) {
+        out.print_line(&line);
     }
     let mut input = std::io::BufReader::new(std::io::stdin());
     let mut answers = setup
-        .asks_questions()
-        .then_some(Answers { input: &mut input });
-    let mut draft = Box::pin(first_draft(
+        .is_interactive()
+        .then_some(AnswerReader { input: &mut input });
+    let mut draft = Box::pin(build_first_config_draft(
         &setup,
         settings,
         &inspector,
@@ -77,21 +82,26 @@ pub async fn run(
         out,
     ))
     .await?;
-    let look_ups = Box::pin(search::settle_look_ups(&mut draft, answers.as_mut(), out)).await?;
+    let look_ups = Box::pin(search::infer_provider_lookup_settings(
+        &mut draft,
+        answers.as_mut(),
+        out,
+    ))
+    .await?;
     let history = &look_ups.rehearsal.history;
     let finish = inspector
-        .propose_finish(&draft.found, history, &look_ups.charges())
+        .infer_resume_writes(&draft.found, history, &look_ups.found_charges())
         .await;
     let has_finish = settings
         .mapping
         .as_ref()
         .is_some_and(|mapping| mapping.finish.is_some());
     let (active, report) = if has_finish {
-        let report = Box::pin(look_ups.rehearsal.report(&look_ups.session)).await?;
+        let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
         show_rehearsal(&draft, &report, out)?;
         (None, report)
     } else {
-        Box::pin(choose_finish(
+        Box::pin(choose_resume_write_config(
             &draft,
             &finish,
             &look_ups,
@@ -100,67 +110,71 @@ pub async fn run(
         ))
         .await?
     };
-    let finish = FinishText {
-        commented: &commented::finish_block(&draft.schema, &draft.mapping(), &finish),
+    let finish = ResumeConfigText {
+        commented: &commented::commented_out_resume_config(
+            &draft.schema,
+            &draft.proposed_mapping(),
+            &finish,
+        ),
         active: active.as_deref(),
     };
     // A configuration that cannot be read back is never written.
-    let session = draft.session(finish).await?;
+    let session = draft.open_rehearsal_session(finish).await?;
     for table in &session.server.unmapped_key_stores {
-        out.line(&key_store_warning(table));
+        out.print_line(&unmapped_key_table_warning(table));
     }
-    if let Ok(mut problems) = session.store.record_problems().await {
+    if let Ok(mut problems) = session.store.check_idempotency_mapping().await {
         // The rehearsal has reported the link already.
         problems
             .broken_link
             .take_if(|_| !draft.providers.is_empty());
-        for problem in problems.all() {
-            out.line(&format!("Warning about the {}", problem.sentences()));
+        for problem in problems.into_problem_list() {
+            out.print_line(&format!("Warning about the {}", problem.message_with_fix()));
         }
     }
-    let merged = draft.text(finish)?;
+    let merged = draft.merged_config_text(finish)?;
     if args.print {
-        out.block(&merged.text);
+        out.print_lines(&merged.text);
     } else {
-        let written = Box::pin(save(&draft, &merged, out)).await?;
+        let written = Box::pin(save_configuration(&draft, &merged, out)).await?;
         if !draft.providers.is_empty() {
-            last_result::keep(&report, &written, variable, out);
+            last_result::save_rehearsal_result(&report, &written, variable, out);
         }
-        Box::pin(next_steps::print(&written, Some(history), out)).await;
+        Box::pin(next_steps::print_next_steps(&written, Some(history), out)).await;
     }
     if args.finish && active.is_none() && !has_finish {
-        return Err(Failure::finding(
+        return Err(Failure::problem_or_refusal(
             "[finish] was not turned on, because no step passed the rehearsal.",
         ));
     }
     Ok(ExitCode::Ok)
 }
 
-/// Settles the tables, the provider and the environment.
-async fn first_draft<'a>(
-    setup: &'a Setup<'a>,
+/// Builds the first draft of the configuration by determining the tables, the provider and the environment.
+async fn build_first_config_draft<'a>(
+    setup: &'a InitContext<'a>,
     settings: &Settings,
     inspector: &Inspector<'_>,
     mut found: Discovery,
-    mut answers: Option<&mut Answers<'_>>,
+    mut answers: Option<&mut AnswerReader<'_>>,
     out: &mut Out<'_>,
-) -> Result<Draft<'a>, Failure> {
-    let mut base = setup.base();
+) -> Result<ConfigDraft<'a>, Failure> {
+    let mut base = setup.base_config_text();
     let mut providers = settings.providers.clone();
     if let Some(answers) = &mut answers {
-        if let Some(table) = ask::payments_table(&mut found, answers, out) {
+        if let Some(table) = ask::ask_for_payments_table(&mut found, answers, out) {
             Box::pin(inspector.propose_mapping(&mut found, Some(&table))).await;
         }
-        if setup.read(&base)?.providers.is_empty()
+        if setup.parse_config(&base)?.providers.is_empty()
             && provider_section::uses_stripe(&found)
-            && let Some(section) = ask::offer_stripe(answers, out)
+            && let Some(section) = ask::offer_to_add_stripe(answers, out)
         {
-            write::append(&mut base, &section);
-            providers = setup.read(&base)?.providers;
+            write::append_section(&mut base, &section);
+            providers = setup.parse_config(&base)?.providers;
         }
     }
-    let provider = provider_section::choose(&providers, &found);
-    let learned = settle(
+    let provider = provider_section::choose_configured_provider(&providers, &found);
+    let learned = confirm_proposed_mapping(
         inspector,
         &mut found,
         provider,
@@ -169,23 +183,23 @@ async fn first_draft<'a>(
         out,
     )
     .await;
-    found.keep_unnamed();
-    if let Some(lease) = found.proposal.assume_lease() {
-        out.line(&format!(
+    found.list_unmapped_statuses();
+    if let Some(lease) = found.proposal.assume_lease_duration() {
+        out.print_line(&format!(
             "No row shows how long a lease lasts, so {lease} is assumed. A shorter `lease` from your \
              service's code makes stuck records appear sooner."
         ));
     }
-    for kind in provider_section::missing(&providers, &found) {
-        out.line(&format!(
+    for kind in provider_section::unconfigured_adapters(&providers, &found) {
+        out.print_line(&format!(
             "Some payments seem to go to {kind}. To look them up, the configuration needs \
              [providers.{kind}]."
         ));
     }
-    let mut draft = Draft {
+    let mut draft = ConfigDraft {
         setup,
         schema: settings.mapping.as_ref().map_or_else(
-            || write::schema_name(&found.database),
+            || write::schema_name_for_database(&found.database),
             |mapping| mapping.name.clone(),
         ),
         provider: provider.map(|adapter| adapter.name.to_string()),
@@ -196,17 +210,17 @@ async fn first_draft<'a>(
         reference: None,
     };
     if draft
-        .mapping()
+        .proposed_mapping()
         .payments
         .is_some_and(|payments| payments.get("succeeded").is_none())
     {
-        out.line(
+        out.print_line(
             "No status value that means \"paid\" was found. Add yours to the payments \
              section, for example: succeeded = [\"paid\"]",
         );
     }
-    let text = draft.text(FinishText::default())?.text;
-    if let Some(section) = Box::pin(environment_section(
+    let text = draft.merged_config_text(ResumeConfigText::default())?.text;
+    if let Some(section) = Box::pin(environment_config_section(
         setup,
         &text,
         &draft.schema,
@@ -216,123 +230,145 @@ async fn first_draft<'a>(
     ))
     .await?
     {
-        write::append(&mut draft.base, &section);
+        write::append_section(&mut draft.base, &section);
     }
     Ok(draft)
 }
 
-/// Returns the section of the environment for a configuration that has none. The provider's mode answers the question about it.
-async fn environment_section(
-    setup: &Setup<'_>,
+/// Returns the environment section for a configuration that has none. If the provider's test or live mode is known, it
+/// decides the environment and the user is not asked.
+async fn environment_config_section(
+    setup: &InitContext<'_>,
     text: &str,
     schema: &str,
     mode: Option<Mode>,
-    answers: Option<&mut Answers<'_>>,
+    answers: Option<&mut AnswerReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<Option<String>, Failure> {
     let config = setup
-        .read(text)
-        .map_err(|failure| setup.unchanged(&failure.why))?;
+        .parse_config(text)
+        .map_err(|failure| setup.nothing_changed_failure(&failure.why))?;
     if !config.environments.is_empty() {
         return Ok(None);
     }
-    let installed = installed_environment(&setup.settings(text)?).await;
+    let installed = installed_environment(&setup.resolve_settings(text)?).await;
     let chosen = installed.unwrap_or_else(|| match (answers, mode) {
-        (Some(answers), None) => ask::environment(environment::propose(mode), answers, out),
-        (Some(_) | None, _) => environment::propose(mode),
+        (Some(answers), None) => {
+            ask::ask_for_environment_kind(environment::propose_environment(mode), answers, out)
+        }
+        (Some(_) | None, _) => environment::propose_environment(mode),
     });
-    if let Some(warning) = environment::mode_warning(&chosen, mode) {
-        out.line(warning);
+    if let Some(warning) = environment::live_test_mismatch_warning(&chosen, mode) {
+        out.print_line(warning);
     }
     let mode = mode.filter(|_| config.policy.mode.is_none());
-    Ok(Some(environment::section(&chosen, schema, mode)))
+    Ok(Some(environment::environment_toml_section(
+        &chosen, schema, mode,
+    )))
 }
 
-fn show_rehearsal(draft: &Draft<'_>, report: &Report, out: &mut Out<'_>) -> Result<(), Failure> {
+fn show_rehearsal(
+    draft: &ConfigDraft<'_>,
+    report: &Report,
+    out: &mut Out<'_>,
+) -> Result<(), Failure> {
     if !draft.providers.is_empty() {
         let settings = draft
             .setup
-            .settings(&draft.text(FinishText::default())?.text)?;
-        out.line("");
-        rehearse::print(report, &last_result::summary(report, &settings), out);
-        out.line("");
+            .resolve_settings(&draft.merged_config_text(ResumeConfigText::default())?.text)?;
+        out.print_line("");
+        rehearse::print_rehearsal_report(
+            report,
+            &last_result::summarise_rehearsal(report, &settings),
+            out,
+        );
+        out.print_line("");
     }
     Ok(())
 }
 
-/// Shows the rehearsal of the proposed `[finish]`. Returns its sections if they are to be turned on,
-/// and the rehearsal of the resulting configuration.
-async fn choose_finish(
-    draft: &Draft<'_>,
-    finish: &Finish,
-    look_ups: &LookUps,
-    mut answers: Option<&mut Answers<'_>>,
+/// Shows the rehearsal of the proposed `[finish]` section, which says what a resume writes. Returns its text if it is
+/// to be turned on, and the rehearsal of the resulting configuration.
+async fn choose_resume_write_config(
+    draft: &ConfigDraft<'_>,
+    finish: &ProposedResumeWrites,
+    look_ups: &RehearsalLookups,
+    mut answers: Option<&mut AnswerReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<(Option<String>, Report), Failure> {
-    let can_write = !draft.providers.is_empty() && draft.mapping().is_writable();
+    let can_write = !draft.providers.is_empty() && draft.proposed_mapping().has_writable_payments();
     let mut finish = if can_write {
         finish.clone()
     } else {
-        Finish::default()
+        ProposedResumeWrites::default()
     };
     // Without a link no record is an example, and no answer could turn `[finish]` on.
     let mut operations = look_ups.rehearsal.history.operations.iter();
-    let is_linked = !draft.mapping().lacks_link()
-        || operations
-            .any(|one| one.row(Part::Record).is_some() && one.row(Part::Payment).is_some());
+    let is_linked = !draft.proposed_mapping().lacks_idempotency_link()
+        || operations.any(|one| {
+            one.row_showing_outcome(OperationRowKind::Record).is_some()
+                && one.row_showing_outcome(OperationRowKind::Payment).is_some()
+        });
     let kept = answers
         .as_deref_mut()
         .filter(|_| is_linked)
-        .map(|answers| ask::unknown_values(&mut finish, answers, out))
+        .map(|answers| ask::ask_for_unknown_column_values(&mut finish, answers, out))
         .unwrap_or_default();
     let finish = &finish;
-    let proven = search::prove_finish(draft, finish, &kept, look_ups).await?;
+    let proven = search::rehearse_resume_steps(draft, finish, &kept, look_ups).await?;
     show_rehearsal(draft, &proven.report, out)?;
     if let Some(mut left_out) = proven.left_out {
         left_out.differences.retain(|one| one.step.is_some());
         if !left_out.differences.is_empty() {
-            out.line("These parts of the proposed [finish] do not pass, so their steps stay off:");
-            rehearse::print_differences(&left_out, out);
-            out.line("");
+            out.print_line(
+                "These parts of the proposed [finish] do not pass, so their steps stay off:",
+            );
+            rehearse::print_rehearsal_differences(&left_out, out);
+            out.print_line("");
         }
     }
-    for step in Step::ALL {
-        let unknown = finish.step(step).unknown_columns();
-        if is_linked && finish.step(step).has_example && !unknown.is_empty() {
-            out.line(&format!(
+    for step in RehearsedRecoveryStep::ALL {
+        let unknown = finish.writes_for_step(step).unknown_columns();
+        if is_linked && finish.writes_for_step(step).has_example && !unknown.is_empty() {
+            out.print_line(&format!(
                 "[finish.{}] stays off, because no rule was found for what your service writes to {}. \
                  Run unstuck init without --yes to supply that. The other values were learned:",
                 step.as_str(),
                 unknown.join(", ")
             ));
-            out.block(&commented::step_section(&draft.schema, finish, step));
+            out.print_lines(&commented::single_resume_step_toml(
+                &draft.schema,
+                finish,
+                step,
+            ));
         }
     }
     if proven.steps.is_empty() {
         return Ok((None, proven.report));
     }
-    let sections = |late_worker: &LateWorker| {
-        commented::finish_sections(&draft.schema, finish, &proven.steps, late_worker)
+    let sections = |late_worker: &LateWorkerBehaviour| {
+        commented::enabled_resume_steps_toml(&draft.schema, finish, &proven.steps, late_worker)
     };
-    let mut late_worker = LateWorker::LivesFor(WORKER_LIFE.to_owned());
+    let mut late_worker = LateWorkerBehaviour::LivesFor(DEFAULT_WORKER_LIFETIME.to_owned());
     let is_wanted = match answers {
         Some(answers) => {
             let is_wanted = draft.setup.args.finish
-                || ask::turn_on_finish(&sections(&late_worker), answers, out);
+                || ask::ask_to_enable_resume_writes(&sections(&late_worker), answers, out);
             if is_wanted {
-                late_worker = ask::late_worker(WORKER_LIFE, answers, out).unwrap_or(late_worker);
+                late_worker = ask::ask_for_worker_lifetime(DEFAULT_WORKER_LIFETIME, answers, out)
+                    .unwrap_or(late_worker);
             }
             is_wanted
         }
         None if draft.setup.args.finish => {
-            out.line(&format!(
-                "No row shows how long a worker outlives its lease, so a resume waits {WORKER_LIFE} for it. Shorten \
+            out.print_line(&format!(
+                "No row shows how long a worker outlives its lease, so a resume waits {DEFAULT_WORKER_LIFETIME} for it. Shorten \
                  `worker_life` if your service allows that."
             ));
             true
         }
         None => {
-            out.line("That is with the proposed [finish]. To turn it on, run unstuck init --yes --finish.");
+            out.print_line("That is with the proposed [finish]. To turn it on, run unstuck init --yes --finish.");
             false
         }
     };
@@ -341,38 +377,43 @@ async fn choose_finish(
     }
     Ok((
         None,
-        Box::pin(look_ups.rehearsal.report(&look_ups.session)).await?,
+        Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?,
     ))
 }
 
-/// Writes the file, and returns its settings.
-async fn save(draft: &Draft<'_>, merged: &Merged, out: &mut Out<'_>) -> Result<Settings, Failure> {
-    let Merged { text, suggestions } = merged;
+/// Writes the configuration file, and returns its settings.
+async fn save_configuration(
+    draft: &ConfigDraft<'_>,
+    merged: &MergedConfig,
+    out: &mut Out<'_>,
+) -> Result<Settings, Failure> {
+    let MergedConfig { text, suggestions } = merged;
     let setup = draft.setup;
-    let settings = setup.settings(text)?;
-    if let Err(why) = right_now(&settings, out).await {
-        out.line(&format!(
+    let settings = setup.resolve_settings(text)?;
+    if let Err(why) = print_open_payments_and_indexes(&settings, out).await {
+        out.print_line(&format!(
             "The open payments could not be counted, so the time that one database poll \
              takes was not measured: {why}"
         ));
     }
     if !suggestions.is_empty() {
-        out.line(
+        out.print_line(
             "unstuck resume can also use the following settings. They were not written, so copy \
              the ones that apply:",
         );
-        out.block(suggestions);
+        out.print_lines(suggestions);
     }
     let place = setup.place.display();
     if setup.before.as_ref() == Some(text) {
-        out.line(&format!(
+        out.print_line(&format!(
             "{place} already describes this database. Nothing was changed."
         ));
         return Ok(settings);
     }
-    write::save(&setup.place, text).map_err(|why| setup.unchanged(&why))?;
+    write::save_config_atomically(&setup.place, text)
+        .map_err(|why| setup.nothing_changed_failure(&why))?;
     if draft.providers.is_empty() {
-        out.line(
+        out.print_line(
             "Payments cannot be looked up or rehearsed until you uncomment the provider section in the \
              configuration file and run unstuck init again.",
         );
@@ -381,40 +422,43 @@ async fn save(draft: &Draft<'_>, merged: &Merged, out: &mut Out<'_>) -> Result<S
         .mapping
         .as_ref()
         .is_some_and(|mapping| mapping.finish.is_none())
-        && draft.mapping().is_writable()
+        && draft.proposed_mapping().has_writable_payments()
     {
-        out.line("[finish] is off, so unstuck resume writes nothing to your tables.");
+        out.print_line("[finish] is off, so unstuck resume writes nothing to your tables.");
     }
-    out.line(&format!(
+    out.print_line(&format!(
         "The configuration was written to {place}. To open the console, run unstuck."
     ));
     Ok(settings)
 }
 
-/// Checks the proposal against the provider, and asks the user about what is still uncertain.
-async fn settle(
+/// Checks the proposed table mapping against the provider, and asks the user about what is still uncertain.
+async fn confirm_proposed_mapping(
     inspector: &Inspector<'_>,
     found: &mut Discovery,
     provider: Option<&Adapter>,
-    answers: Option<&mut Answers<'_>>,
-    variable: Variable<'_>,
+    answers: Option<&mut AnswerReader<'_>>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> Learned {
-    let mut report = provider_check::Report::default();
+) -> ChargeComparisonFindings {
+    let mut report = provider_check::ProviderCheckReport::default();
     if let Some(adapter) = provider {
-        report = provider_check::from_provider(inspector, found, adapter, variable).await;
-        report.lines.iter().for_each(|line| out.line(line));
+        report =
+            provider_check::check_mapping_with_provider(inspector, found, adapter, variable).await;
+        report.lines.iter().for_each(|line| out.print_line(line));
     }
     let Some(answers) = answers else {
         return report.learned;
     };
-    let before = found.identifying_roles();
-    ask::all(found, answers, out);
-    if found.identifying_roles() != before {
-        inspector.follow_order(found).await;
+    let before = found.identifying_payment_mappings();
+    ask::ask_about_uncertain_guesses(found, answers, out);
+    if found.identifying_payment_mappings() != before {
+        inspector.discover_linked_orders(found).await;
         if let Some(adapter) = provider {
-            report = provider_check::from_provider(inspector, found, adapter, variable).await;
-            report.lines.iter().for_each(|line| out.line(line));
+            report =
+                provider_check::check_mapping_with_provider(inspector, found, adapter, variable)
+                    .await;
+            report.lines.iter().for_each(|line| out.print_line(line));
         }
     }
     report.learned
@@ -422,11 +466,11 @@ async fn settle(
 
 /// The environment that `unstuck install` has stored in the database.
 async fn installed_environment(settings: &Settings) -> Option<Environment> {
-    let store = connect::patient_store(settings).ok()?;
+    let store = connect::build_store_for_command(settings).ok()?;
     store.connect().await.ok()?.environment
 }
 
-fn nothing_found(found: &Discovery) -> String {
+fn no_payment_table_message(found: &Discovery) -> String {
     let tables = found.all;
     format!(
         "No payment table was found in {} among the {tables} tables and views that this \
@@ -438,11 +482,11 @@ fn nothing_found(found: &Discovery) -> String {
 }
 
 /// Prints the open payments as the console will count them, and the missing indexes.
-async fn right_now(
+async fn print_open_payments_and_indexes(
     settings: &Settings,
     out: &mut Out<'_>,
 ) -> Result<(), Box<dyn std::error::Error>> {
-    let store = connect::patient_store(settings)?;
+    let store = connect::build_store_for_command(settings)?;
     let snapshot = store.poll().await?;
     let limit = format_duration(settings.policy.stuck_after);
     for (signal, what) in [
@@ -463,11 +507,11 @@ async fn right_now(
             )
         }));
         parts.extend((!pulse.money.is_empty()).then(|| pulse.money.to_string()));
-        out.line(&format!("{}.", parts.join(", ")));
+        out.print_line(&format!("{}.", parts.join(", ")));
     }
     let failed = snapshot
         .signals
-        .unanswered()
+        .not_known_reason()
         .map(|why| format!("The open payments could not be counted: {why}"));
     let warnings = snapshot
         .warnings
@@ -476,10 +520,10 @@ async fn right_now(
     warnings
         .chain(failed)
         .chain(snapshot.remarks.clone())
-        .for_each(|line| out.line(&line));
+        .for_each(|line| out.print_line(&line));
     for index in store.missing_indexes().await? {
-        out.line(&format!("Missing index: {}", index.definition));
-        out.line(&format!(
+        out.print_line(&format!("Missing index: {}", index.definition));
+        out.print_line(&format!(
             "  {}; this poll took {} ms",
             index.why, snapshot.cost.millis
         ));

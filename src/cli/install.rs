@@ -6,21 +6,21 @@
 
 use secrecy::SecretString;
 
-use super::args::{Common, InstallArgs};
+use super::args::{CommonArgs, InstallArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::rehearse::last_result::LastResult;
-use config::ConfigInputs;
-use config::settings::Overrides;
+use super::rehearse::last_result::LastRehearsalResult;
+use config::ConfigSearchLocations;
+use config::settings::CommandLineOverrides;
 use config::settings::Settings;
 use mapping::built_in;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
-use pgconnect::{Address, AddressError, Variable};
-use store::install::{self, Script};
+use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
+use store::install::{self, SchemaInstallScript};
 use store::options::StoreOptions;
 
-/// The variable that holds the database address with the owner's credentials.
-pub const INSTALL_URL: &str = "UNSTUCK_INSTALL_DATABASE_URL";
+/// The environment variable that holds the database address with the owner's credentials.
+pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";
 
 /// The reason why nothing was installed.
 #[derive(Debug, thiserror::Error)]
@@ -31,22 +31,22 @@ pub enum InstallError {
          dashes, because operators type the name to confirm actions."
     )]
     NoName,
-    /// The text is the flags to add.
+    /// No installation of this environment was found, so the command has to name it. The text holds the flags to add.
     #[error(
         "No installation of this environment was found, so the command has to name it. Check that \
-         {INSTALL_URL} is the owner's address of the right database, and run unstuck install --apply {0}"
+         {INSTALL_URL_VARIABLE} is the owner's address of the right database, and run unstuck install --apply {0}"
     )]
     NoKind(String),
     #[error(
-        "The environment variable {INSTALL_URL} is not set. Set it to an address that \
+        "The environment variable {INSTALL_URL_VARIABLE} is not set. Set it to an address that \
          connects as the database's owner. The console's role cannot install the schema, and \
          must not be able to."
     )]
     NoAddress,
-    #[error("{INSTALL_URL}: {0}")]
-    BadAddress(#[from] AddressError),
+    #[error("{INSTALL_URL_VARIABLE}: {0}")]
+    BadAddress(#[from] ConnectionStringError),
     /// The installation failed and changed nothing.
-    #[error("{INSTALL_URL}: nothing was changed: {0}")]
+    #[error("{INSTALL_URL_VARIABLE}: nothing was changed: {0}")]
     NotInstalled(#[from] StoreError),
     #[error("The script could not be generated: {0}")]
     NoScript(StoreError),
@@ -54,15 +54,15 @@ pub enum InstallError {
 
 pub async fn run(
     args: &InstallArgs,
-    common: &Common,
-    variable: Variable<'_>,
+    common: &CommonArgs,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let settings = settings(common, variable)?;
+    let settings = load_settings_if_tables_mapped(common, variable)?;
     let done = if args.apply {
-        apply(args, common, settings.as_ref(), variable, out).await
+        apply_install_script(args, common, settings.as_ref(), variable, out).await
     } else {
-        print(args, common, settings.as_ref(), variable, out).await
+        print_install_script(args, common, settings.as_ref(), variable, out).await
     };
     done.map_err(|error| {
         let away = matches!(
@@ -77,23 +77,32 @@ pub async fn run(
         if away {
             Failure::not_known(error.to_string())
         } else {
-            Failure::finding(error.to_string())
+            Failure::problem_or_refusal(error.to_string())
         }
     })?;
-    if let Some(last) = settings.and_then(|settings| LastResult::of(&settings, variable)) {
+    if let Some(last) =
+        settings.and_then(|settings| LastRehearsalResult::load_for_settings(&settings, variable))
+    {
         // The output of --print is a script.
         if args.apply {
-            out.line(&last.line());
+            out.print_line(&last.summary_line());
         } else {
-            out.error(&last.line());
+            out.print_error(&last.summary_line());
         }
     }
     Ok(ExitCode::Ok)
 }
 
-/// Returns the settings if the configuration has a mapping. `None` means the reference tables.
-fn settings(common: &Common, variable: Variable<'_>) -> Result<Option<Settings>, Failure> {
-    let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable))?;
+/// Returns the settings if the configuration has a table mapping. `None` means that the built-in reference tables are
+/// used.
+fn load_settings_if_tables_mapped(
+    common: &CommonArgs,
+    variable: EnvVarReader<'_>,
+) -> Result<Option<Settings>, Failure> {
+    let config = config::load_config(
+        common.config.as_deref(),
+        &ConfigSearchLocations::with_default_folders(variable),
+    )?;
     if config.schemas.is_empty() {
         return Ok(None);
     }
@@ -103,9 +112,9 @@ fn settings(common: &Common, variable: Variable<'_>) -> Result<Option<Settings>,
         .clone()
         .filter(|_| !config.environments.is_empty());
     Ok(Some(Settings::resolve(
-        &Overrides {
+        &CommandLineOverrides {
             environment: named,
-            ..common.overrides()
+            ..common.config_overrides()
         },
         config,
         variable,
@@ -113,57 +122,62 @@ fn settings(common: &Common, variable: Variable<'_>) -> Result<Option<Settings>,
 }
 
 /// Returns the connection options of the owner, who inspects the tables and installs the schema.
-fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
-    let address = variable(INSTALL_URL)
+fn owner_connection_options(variable: EnvVarReader<'_>) -> Result<StoreOptions, InstallError> {
+    let address = variable(INSTALL_URL_VARIABLE)
         .filter(|url| !url.trim().is_empty())
         .map(SecretString::from)
         .ok_or(InstallError::NoAddress)?;
-    Ok(StoreOptions::at(Address::read(Some(&address), variable)?))
+    Ok(StoreOptions::from_address(
+        PgConnectionSettings::parse_with_environment(Some(&address), variable)?,
+    ))
 }
 
-/// Returns the script for the database's tables, and the ending of its roles' names. Any login that
-/// can read the tables will do for that. The script for the built-in mapping needs no database.
-async fn script_to_print(
+/// Returns the installation script for the database's tables, and the suffix of its role names. Any login that can read
+/// the tables is enough for that. The script for the built-in mapping needs no database.
+async fn install_script_to_print(
     settings: Option<&Settings>,
-    variable: Variable<'_>,
-) -> Result<(Script, String), InstallError> {
+    variable: EnvVarReader<'_>,
+) -> Result<(SchemaInstallScript, String), InstallError> {
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let own = settings.and_then(|settings| settings.database.clone().ok());
-    let options = match (mapping, owner(variable), own) {
+    let options = match (mapping, owner_connection_options(variable), own) {
         (None, Err(InstallError::NoAddress), _) => {
-            return Ok((install::script_of(&built_in::schema()), String::new()));
+            return Ok((
+                install::install_script_for_schema(&built_in::reference_schema()),
+                String::new(),
+            ));
         }
-        (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::at(own),
+        (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::from_address(own),
         (_, owner, _) => owner?,
     };
-    let script = install::script(mapping, &options).await;
-    let suffix = install::roles(&options).await;
+    let script = install::generate_install_script(mapping, &options).await;
+    let suffix = install::read_role_suffix(&options).await;
     script
         .and_then(|script| Ok((script, suffix?)))
         .map_err(InstallError::NoScript)
 }
 
-fn warn(script: &Script, out: &mut Out<'_>) {
+fn print_script_warnings(script: &SchemaInstallScript, out: &mut Out<'_>) {
     for warning in script.warnings() {
-        out.error(&format!("Warning: {warning}"));
+        out.print_error(&format!("Warning: {warning}"));
     }
 }
 
-async fn print(
+async fn print_install_script(
     args: &InstallArgs,
-    common: &Common,
+    common: &CommonArgs,
     settings: Option<&Settings>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let (script, suffix) = script_to_print(settings, variable).await?;
-    warn(&script, out);
-    out.block(script.with_roles(&suffix).text());
+    let (script, suffix) = install_script_to_print(settings, variable).await?;
+    print_script_warnings(&script, out);
+    out.print_lines(script.with_role_suffix(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
-        let name = named(Some(name))?;
+        let name = validate_environment_name(Some(name))?;
         let word = EnvironmentKind::from(kind).as_str();
-        out.line("");
-        out.line(
+        out.print_line("");
+        out.print_line(
             &[
                 "SELECT unstuck.set_environment('",
                 name,
@@ -178,62 +192,63 @@ async fn print(
 }
 
 /// Installs the schema and stores the environment's name, in one transaction.
-async fn apply(
+async fn apply_install_script(
     args: &InstallArgs,
-    common: &Common,
+    common: &CommonArgs,
     settings: Option<&Settings>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let environment = environment(args, common, settings, variable).await?;
+    let environment = environment_to_install(args, common, settings, variable).await?;
     let Environment { name, kind } = &environment;
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
-    let options = owner(variable)?;
-    let script = install::script(mapping, &options).await?;
-    let suffix = install::roles(&options).await?;
-    install::apply(&options, &script.with_roles(&suffix), &environment).await?;
-    warn(&script, out);
-    out.line(&format!(
+    let options = owner_connection_options(variable)?;
+    let script = install::generate_install_script(mapping, &options).await?;
+    let suffix = install::read_role_suffix(&options).await?;
+    install::execute_install_script(&options, &script.with_role_suffix(&suffix), &environment)
+        .await?;
+    print_script_warnings(&script, out);
+    out.print_line(&format!(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",
-        kind.band()
+        kind.banner_label()
     ));
     if !suffix.is_empty() {
-        out.line(&format!(
+        out.print_line(&format!(
             "Another database on this server already has unstuck roles, so the role names for \
          this one end in {suffix}."
         ));
     }
-    if install::keeps_old_approval_limit(&options).await {
-        out.line(
+    if install::has_legacy_approval_expiry(&options).await {
+        out.print_line(
             "Approvals still last two minutes in this database. For half an hour, run: \
              SELECT unstuck.set_limit('act_window_s', 1800)",
         );
     }
-    out.line(&format!(
+    out.print_line(&format!(
         "Next: GRANT unstuck_operator{suffix} TO the console's database user, then run \
          unstuck doctor."
     ));
     Ok(())
 }
 
-/// Returns the environment of the flags. Without `--kind` it is the one that the database already
-/// has, and never the configuration's, which would relabel a database that was reached by mistake.
-async fn environment(
+/// Returns the environment that the flags name. Without `--kind` it is the one that the database already has, and never
+/// the configuration's, which would relabel a database that was reached by mistake.
+async fn environment_to_install(
     args: &InstallArgs,
-    common: &Common,
+    common: &CommonArgs,
     settings: Option<&Settings>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
 ) -> Result<Environment, InstallError> {
     if let Some(kind) = args.kind {
         return Ok(Environment {
-            name: named(common.environment.as_ref())?.to_owned(),
+            name: validate_environment_name(common.environment.as_ref())?.to_owned(),
             kind: kind.into(),
         });
     }
     let configured = settings.and_then(|settings| settings.environment.as_ref());
     let expected = common.environment.as_ref();
     let expected = expected.or(configured.map(|own| &own.name));
-    let stored = match owner(variable) {
+    let stored = match owner_connection_options(variable) {
         Ok(options) => install::stored_environment(&options).await,
         Err(InstallError::NoAddress) => None,
         Err(error) => return Err(error),
@@ -248,7 +263,7 @@ async fn environment(
 }
 
 /// Validates the environment's name, which operators type in confirmation phrases.
-fn named(name: Option<&String>) -> Result<&str, InstallError> {
+fn validate_environment_name(name: Option<&String>) -> Result<&str, InstallError> {
     name.map(String::as_str)
         .filter(|name| config::is_environment_name(name))
         .ok_or(InstallError::NoName)
@@ -257,28 +272,28 @@ fn named(name: Option<&String>) -> Result<&str, InstallError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args::KindArg;
+    use crate::cli::args::EnvironmentKindArg;
     use payments::text::safe_text;
 
     fn args(apply: bool) -> InstallArgs {
         InstallArgs {
             print: !apply,
             apply,
-            kind: Some(KindArg::Staging),
+            kind: Some(EnvironmentKindArg::Staging),
             profile: None,
         }
     }
 
-    fn common(name: Option<&str>) -> Common {
-        Common {
+    fn common(name: Option<&str>) -> CommonArgs {
+        CommonArgs {
             environment: name.map(str::to_owned),
-            ..Common::default()
+            ..CommonArgs::default()
         }
     }
 
     #[tokio::test]
     async fn the_script_is_printed_as_it_is() {
-        let script = install::script_of(&built_in::schema());
+        let script = install::install_script_for_schema(&built_in::reference_schema());
         let script = script.text();
         assert!(
             script.lines().all(|line| safe_text(line) == line),
@@ -286,7 +301,7 @@ mod tests {
         );
         let (mut plain, mut errors) = (Vec::new(), Vec::new());
         let mut out = Out::new(&mut plain, &mut errors);
-        print(
+        print_install_script(
             &args(false),
             &common(Some("eu-1")),
             None,
@@ -309,14 +324,16 @@ mod tests {
             |name: &str| (name == "UNSTUCK_DATABASE_URL").then(|| "postgres://x".to_owned());
         for odd in [None, Some("x'; SELECT 1"), Some("PROD")] {
             assert!(matches!(
-                apply(&args(true), &common(odd), None, &console, &mut out).await,
+                apply_install_script(&args(true), &common(odd), None, &console, &mut out).await,
                 Err(InstallError::NoName)
             ));
         }
-        let none = apply(&args(true), &common(Some("eu-1")), None, &console, &mut out).await;
+        let none =
+            apply_install_script(&args(true), &common(Some("eu-1")), None, &console, &mut out)
+                .await;
         assert!(matches!(none, Err(InstallError::NoAddress)));
         let odd = |_: &str| Some("mysql://me:hunter2@x".to_owned());
-        let error = apply(&args(true), &common(Some("eu-1")), None, &odd, &mut out)
+        let error = apply_install_script(&args(true), &common(Some("eu-1")), None, &odd, &mut out)
             .await
             .unwrap_err();
         assert!(

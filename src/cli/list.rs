@@ -6,42 +6,42 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::resume::{ADOPT, ADOPT_EXPLAINED};
+use super::resume::{MARK_AS_PAID_EXPLANATION, MARK_AS_PAID_STEP_NAME};
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::observer::{Depth, Observer};
-use guard::action::next_step_label;
+use engine::observer::{Observer, SnapshotDepth};
+use guard::action::recovery_step_short_name;
 use guard::approval::{ResumeState, WAITING_FOR_SERVICE};
-use guard::plan::step_of;
-use guard::record_facts::RecordFacts;
-use monitor::backlog::{Backlog, List, MOST_ROWS};
+use guard::plan::current_recovery_decision;
+use guard::record_facts::RecordWithHistory;
+use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::ids::OrderId;
 use payments::policy::Context;
 use payments::record::Record;
-use payments::text::page::Page;
+use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
 use store::postgres::PgStore;
-use triage::case::is_keyless;
+use triage::case::is_keyless_payment_id;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ListArgs {
-    pub which: Which,
+    pub which: BacklogListKind,
     /// Print one JSON object; a value that is not known is null
     #[arg(long)]
     pub json: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Which {
+pub enum BacklogListKind {
     /// Idempotency records that are still in progress long after their lease expired
     Stuck,
     /// Payments whose outcome is unknown and that no worker is handling
     Unknown,
 }
 
-impl Which {
+impl BacklogListKind {
     fn title(self) -> &'static str {
         match self {
             Self::Stuck => "Stuck records",
@@ -50,75 +50,85 @@ impl Which {
     }
 }
 
-struct Row<'a> {
+struct ListedRecord<'a> {
     record: &'a Record,
     order_code: Option<OrderId>,
     next: &'static str,
 }
 
-/// Prints the list. It exits 3 if the list may be incomplete.
+/// Prints the stuck records or the payments with unknown outcome. It exits with 3 if the list may be incomplete.
 pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
-    let store = Arc::new(connect::patient_store(settings)?);
+    let store = Arc::new(connect::build_store_for_command(settings)?);
     let observer = Observer::without_sources(Arc::clone(&store));
-    let snapshot = observer.observe(Depth::AllRows).await;
-    let backlog = Backlog::of(
-        &snapshot.map_err(Failure::no_answer)?,
+    let snapshot = observer.take_snapshot(SnapshotDepth::AllRows).await;
+    let backlog = UnresolvedPaymentBacklog::from_snapshot(
+        &snapshot.map_err(Failure::result_undetermined)?,
         settings.policy.stuck_after,
     );
     let answer = match args.which {
-        Which::Stuck => &backlog.stuck,
-        Which::Unknown => &backlog.unknown,
+        BacklogListKind::Stuck => &backlog.stuck,
+        BacklogListKind::Unknown => &backlog.unknown,
     };
     let list = match answer {
         Answer::Known { value, .. } => value,
-        Answer::NotKnown { why } | Answer::Off { why } => return Err(Failure::no_answer(why)),
+        Answer::NotKnown { why } | Answer::Off { why } => {
+            return Err(Failure::result_undetermined(why));
+        }
     };
-    let context = settings.context();
+    let context = settings.safety_check_context();
     let records: Vec<&Record> = list.records.iter().collect();
     let mut rows = Vec::new();
-    for (record, names) in list.records.iter().zip(store.names_of(&records).await?) {
-        rows.push(Row {
+    for (record, names) in list
+        .records
+        .iter()
+        .zip(store.customer_details_of_records(&records).await?)
+    {
+        rows.push(ListedRecord {
             record,
             order_code: names.order_code,
             next: next(record, &backlog, &store, &context).await?,
         });
     }
     if args.json {
-        let rows: Vec<Value> = rows.iter().map(as_json).collect();
-        out.json(&json!({ "as_of": backlog.at, "rows": rows }));
+        let rows: Vec<Value> = rows.iter().map(listed_record_json).collect();
+        out.print_json(&json!({ "as_of": backlog.at, "rows": rows }));
     } else {
-        out.block(&page(args.which, &rows, backlog.at).plain());
-        if rows.iter().any(|row| row.next == ADOPT) {
-            out.line("");
-            out.line(ADOPT_EXPLAINED);
+        out.print_lines(&build_backlog_table_page(args.which, &rows, backlog.at).to_plain_text());
+        if rows.iter().any(|row| row.next == MARK_AS_PAID_STEP_NAME) {
+            out.print_line("");
+            out.print_line(MARK_AS_PAID_EXPLANATION);
         }
     }
-    check_complete(list)?;
-    store.sees_all_rows().await.map_err(Failure::no_answer)?;
+    fail_if_truncated(list)?;
+    store
+        .ensure_all_rows_visible()
+        .await
+        .map_err(Failure::result_undetermined)?;
     Ok(ExitCode::Ok)
 }
 
-/// Fails if the list was cut off.
-pub(super) fn check_complete(list: &List) -> Result<(), Failure> {
+/// Fails if the list of stuck or unknown payments was cut off at the row limit.
+pub(super) fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failure> {
     if list.is_cut_off {
-        let why = format!("only the oldest {MOST_ROWS} rows were read, and there may be more");
-        return Err(Failure::no_answer(why));
+        let why =
+            format!("only the oldest {MAX_BACKLOG_ROWS} rows were read, and there may be more");
+        return Err(Failure::result_undetermined(why));
     }
     Ok(())
 }
 
-/// Returns the text of the console's NEXT column. A record is read in full only if somebody has
-/// worked on it.
+/// Returns the record's next recovery step as the console's NEXT column shows it. An idempotency record is read in full
+/// only if somebody has worked on it.
 async fn next(
     record: &Record,
-    backlog: &Backlog,
+    backlog: &UnresolvedPaymentBacklog,
     store: &PgStore,
     context: &Context,
 ) -> Result<&'static str, StoreError> {
     if backlog.recently_logged.contains(&record.id)
-        && let Some(facts) = store.record_facts(&record.id).await?
+        && let Some(facts) = store.load_record_with_history(&record.id).await?
     {
-        return Ok(next_from_facts(&facts, context));
+        return Ok(next_recovery_step_text(&facts, context));
     }
     if record.lease.is_live(backlog.at) {
         Ok("wait")
@@ -127,19 +137,19 @@ async fn next(
     }
 }
 
-fn next_from_facts(facts: &RecordFacts, context: &Context) -> &'static str {
-    if facts.waiting_decision().is_some() {
+fn next_recovery_step_text(facts: &RecordWithHistory, context: &Context) -> &'static str {
+    if facts.decision_awaiting_service().is_some() {
         return WAITING_FOR_SERVICE;
     }
-    match facts.requested_retry().map(|request| request.state) {
+    match facts.open_resume_request().map(|request| request.state) {
         Some(ResumeState::Waiting) => "released",
         Some(ResumeState::Unanswered) => "UNCLAIMED",
         Some(ResumeState::Taken) => "claimed",
-        Some(_) | None => next_step_label(&step_of(facts, context).step),
+        Some(_) | None => recovery_step_short_name(&current_recovery_decision(facts, context).step),
     }
 }
 
-fn as_json(row: &Row<'_>) -> Value {
+fn listed_record_json(row: &ListedRecord<'_>) -> Value {
     let record = row.record;
     let money = record.money.as_ref();
     json!({
@@ -155,28 +165,37 @@ fn as_json(row: &Row<'_>) -> Value {
     })
 }
 
-fn page(which: Which, rows: &[Row<'_>], at: Instant) -> Page {
-    const HEADS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
-    let title = format!("{} at {}: {}", which.title(), time::clock(at), rows.len());
-    let mut page = Page::new(title);
+fn build_backlog_table_page(
+    which: BacklogListKind,
+    rows: &[ListedRecord<'_>],
+    at: Instant,
+) -> ExportDocument {
+    const COLUMN_HEADERS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
+    let title = format!(
+        "{} at {}: {}",
+        which.title(),
+        time::format_time_of_day(at),
+        rows.len()
+    );
+    let mut page = ExportDocument::new(title);
     if rows.is_empty() {
         return page;
     }
-    let mut table = vec![HEADS.map(str::to_owned).to_vec()];
+    let mut table = vec![COLUMN_HEADERS.map(str::to_owned).to_vec()];
     table.extend(rows.iter().map(|row| {
         let record = row.record;
         vec![
             record.id.scope.to_string(),
             record.id.key.to_string(),
             time::format_duration(time::age(record.created_at, at)),
-            or_dash(record.money.as_ref()),
-            or_dash(record.payment.as_ref()),
-            or_dash(row.order_code.as_ref().or(record.order.as_ref())),
+            text_or_dash(record.money.as_ref()),
+            text_or_dash(record.payment.as_ref()),
+            text_or_dash(row.order_code.as_ref().or(record.order.as_ref())),
             row.next.to_owned(),
         ]
     }));
     // Without idempotency records, scope and key only repeat the payment's id.
-    let first = if rows.iter().all(|row| is_keyless(&row.record.id)) {
+    let first = if rows.iter().all(|row| is_keyless_payment_id(&row.record.id)) {
         2
     } else {
         0
@@ -184,10 +203,10 @@ fn page(which: Which, rows: &[Row<'_>], at: Instant) -> Page {
     for row in &mut table {
         row.drain(..first);
     }
-    page.table(HEADS.get(first..).unwrap_or_default(), table);
+    page.add_table(COLUMN_HEADERS.get(first..).unwrap_or_default(), table);
     page
 }
 
-fn or_dash(value: Option<&impl ToString>) -> String {
+fn text_or_dash(value: Option<&impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), ToString::to_string)
 }

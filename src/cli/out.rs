@@ -8,13 +8,13 @@ use payments::text::safe_text;
 /// The exit code of a command. Monitoring depends on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExitCode {
-    /// `check`: ok. Others: done.
+    /// For `check`, the status is OK. For the other commands, the work is done.
     Ok,
-    /// `check`: warning. Others: a finding or a refusal.
+    /// For `check`, the status is a warning. For the other commands, a problem was found or the request was refused.
     Finding,
-    /// `check`: critical.
+    /// The status of `check` is critical.
     Critical,
-    /// Not known, or the command line was wrong.
+    /// The result is not known, or the command line was wrong.
     NotKnown,
 }
 
@@ -48,8 +48,8 @@ pub struct Failure {
 pub type CommandResult = Result<ExitCode, Failure>;
 
 impl Failure {
-    /// A problem was found, or the request was refused.
-    pub fn finding(why: impl Into<String>) -> Self {
+    /// Creates a failure with exit code 1, which means that a problem was found or the request was refused.
+    pub fn problem_or_refusal(why: impl Into<String>) -> Self {
         Self {
             code: ExitCode::Finding,
             why: why.into(),
@@ -63,8 +63,8 @@ impl Failure {
         }
     }
 
-    /// The command ran, but could not determine the result.
-    pub fn no_answer(why: impl Display) -> Self {
+    /// Creates the failure of a command that ran but could not determine its result.
+    pub fn result_undetermined(why: impl Display) -> Self {
         Self::not_known(format!("NOT KNOWN: {why}"))
     }
 }
@@ -77,7 +77,7 @@ impl<E: std::error::Error> From<E> for Failure {
 
 /// Whether stdout can still be written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hearing {
+pub enum StdoutState {
     /// No write has failed so far.
     Listens,
     /// The reader closed the pipe.
@@ -90,7 +90,7 @@ pub enum Hearing {
 pub struct Out<'w> {
     plain: &'w mut (dyn Write + Send),
     errors: &'w mut (dyn Write + Send),
-    hearing: Hearing,
+    hearing: StdoutState,
     /// Whether the cursor is at the end of a progress line, which the next output replaces.
     shows_progress: bool,
 }
@@ -101,50 +101,50 @@ impl<'w> Out<'w> {
         Self {
             plain,
             errors,
-            hearing: Hearing::Listens,
+            hearing: StdoutState::Listens,
             shows_progress: false,
         }
     }
 
     /// Returns the state of stdout, so that a long export can stop early.
-    pub fn hearing(&self) -> Hearing {
+    pub fn stdout_state(&self) -> StdoutState {
         self.hearing
     }
 
     /// Writes one line. Line breaks and control characters inside it are made visible.
-    pub fn line(&mut self, text: &str) {
-        self.answer(&safe_text(text));
+    pub fn print_line(&mut self, text: &str) {
+        self.write_to_stdout(&safe_text(text));
     }
 
     /// Writes our own multi-line text, such as help or a script.
-    pub fn block(&mut self, text: &str) {
+    pub fn print_lines(&mut self, text: &str) {
         for line in text.lines() {
-            self.line(line);
+            self.print_line(line);
         }
     }
 
     /// Writes a JSON value, with invisible characters escaped.
-    pub fn json(&mut self, value: &serde_json::Value) {
-        self.answer(&safe_json(&value.to_string()));
+    pub fn print_json(&mut self, value: &serde_json::Value) {
+        self.write_to_stdout(&escape_invisible_in_json(&value.to_string()));
     }
 
     /// Writes an error message line by line. A failed write is ignored.
-    pub fn error(&mut self, text: &str) {
+    pub fn print_error(&mut self, text: &str) {
         self.clear_progress();
         for line in text.lines() {
-            let _: io::Result<()> = put(self.errors, &safe_text(line));
+            let _: io::Result<()> = write_line_and_flush(self.errors, &safe_text(line));
         }
     }
 
-    /// Whether progress lines replace each other.
+    /// Whether stderr is a terminal, on which each progress line replaces the previous one.
     pub fn is_terminal(&self) -> bool {
         io::stderr().is_terminal()
     }
 
     /// Writes a progress line to stderr. On a terminal it replaces the previous one.
-    pub fn progress(&mut self, text: &str) {
+    pub fn print_progress(&mut self, text: &str) {
         if !self.is_terminal() {
-            return self.error(text);
+            return self.print_error(text);
         }
         self.clear_progress();
         let _: io::Result<()> =
@@ -161,15 +161,15 @@ impl<'w> Out<'w> {
 
     /// Prints the error, if any, and returns the exit code. A closed pipe is no failure, but any
     /// other write error exits as not known.
-    pub fn end(&mut self, ended: CommandResult) -> ExitCode {
+    pub fn finish_command(&mut self, ended: CommandResult) -> ExitCode {
         let code = ended.unwrap_or_else(|failure| {
-            self.error(&failure.why);
+            self.print_error(&failure.why);
             failure.code
         });
         match self.hearing {
-            Hearing::Listens | Hearing::Left => code,
-            Hearing::Failed(why) => {
-                self.error(&format!(
+            StdoutState::Listens | StdoutState::Left => code,
+            StdoutState::Failed(why) => {
+                self.print_error(&format!(
                     "The output could not be written completely: {why}"
                 ));
                 ExitCode::NotKnown
@@ -177,23 +177,23 @@ impl<'w> Out<'w> {
         }
     }
 
-    fn answer(&mut self, line: &str) {
+    fn write_to_stdout(&mut self, line: &str) {
         self.clear_progress();
-        match put(self.plain, line).map_err(|error| error.kind()) {
+        match write_line_and_flush(self.plain, line).map_err(|error| error.kind()) {
             Ok(()) => {}
-            Err(io::ErrorKind::BrokenPipe) => self.hearing = Hearing::Left,
-            Err(kind) => self.hearing = Hearing::Failed(kind),
+            Err(io::ErrorKind::BrokenPipe) => self.hearing = StdoutState::Left,
+            Err(kind) => self.hearing = StdoutState::Failed(kind),
         }
     }
 }
 
-fn put(to: &mut (dyn Write + Send), line: &str) -> io::Result<()> {
+fn write_line_and_flush(to: &mut (dyn Write + Send), line: &str) -> io::Result<()> {
     writeln!(to, "{line}").and_then(|()| to.flush())
 }
 
 /// Escapes DEL, C1 controls and direction overrides, which JSON leaves raw. They can only occur
 /// inside strings, where an escape means the same.
-pub fn safe_json(json: &str) -> String {
+pub fn escape_invisible_in_json(json: &str) -> String {
     let mut safe = String::with_capacity(json.len());
     for c in json.chars() {
         let mut one = [0; 4];

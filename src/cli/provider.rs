@@ -3,7 +3,7 @@
 use clap::Subcommand;
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use ::provider::{BUILT_IN, built_in};
+use ::provider::{BUILT_IN_ADAPTERS, built_in_adapter};
 
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum ProviderCommand {
@@ -18,18 +18,21 @@ pub enum ProviderCommand {
 
 pub fn run(command: &ProviderCommand, out: &mut Out<'_>) -> CommandResult {
     match command {
-        ProviderCommand::List => list(out),
-        ProviderCommand::Show { name } => out.block(text_of(name)?),
+        ProviderCommand::List => list_built_in_adapters(out),
+        ProviderCommand::Show { name } => out.print_lines(built_in_adapter_text(name)?),
     }
     Ok(ExitCode::Ok)
 }
 
-fn list(out: &mut Out<'_>) {
+fn list_built_in_adapters(out: &mut Out<'_>) {
     let mut row = |name: &str, secret: &str, user: &str, address: &str| {
-        out.line(&format!("{name:<13}{secret:<27}{user:<29}{address}"));
+        out.print_line(&format!("{name:<13}{secret:<27}{user:<29}{address}"));
     };
     row("adapter", "secret_env", "user_env", "base_url");
-    for adapter in BUILT_IN.iter().filter_map(|(name, _)| built_in(name)) {
+    for adapter in BUILT_IN_ADAPTERS
+        .iter()
+        .filter_map(|(name, _)| built_in_adapter(name))
+    {
         let auth = adapter.auth.as_ref();
         let user = auth.and_then(|auth| auth.user_variable.as_deref());
         row(
@@ -41,10 +44,10 @@ fn list(out: &mut Out<'_>) {
     }
 }
 
-fn text_of(name: &str) -> Result<&'static str, Failure> {
-    let found = BUILT_IN.iter().find(|(known, _)| *known == name);
+fn built_in_adapter_text(name: &str) -> Result<&'static str, Failure> {
+    let found = BUILT_IN_ADAPTERS.iter().find(|(known, _)| *known == name);
     found.map(|(_, text)| *text).ok_or_else(|| {
-        let known: Vec<&str> = BUILT_IN.iter().map(|(known, _)| *known).collect();
+        let known: Vec<&str> = BUILT_IN_ADAPTERS.iter().map(|(known, _)| *known).collect();
         Failure::not_known(format!(
             "There is no built-in adapter {name:?}. Choose one of: {}.",
             known.join(", ")

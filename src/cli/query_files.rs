@@ -5,20 +5,20 @@ use std::path::Path;
 
 use super::out::{Failure, Out};
 use crate::cli::connect;
+use config::read_file_with_limits;
 use config::settings::Settings;
-use config::text_of;
-use mapping::own_rules::{QueryFile, Replacement};
+use mapping::own_rules::{QueryFile, QueryFileOutcome};
 
-/// The most files that the folder may have.
-pub const MOST_FILES: usize = 500;
+/// The maximum number of files in the folder that `--queries` names.
+pub const MAX_QUERY_FILES: usize = 500;
 
-/// The deepest file is `MAPPING/rules/NAME.sql`.
-const DEEPEST: usize = 3;
+/// The maximum depth of a file below the folder of `--queries`. The deepest file is `MAPPING/rules/NAME.sql`.
+const MAX_QUERY_FILE_DEPTH: usize = 3;
 
 /// Reads every file below a folder, except hidden ones.
-pub fn read(folder: &Path) -> Result<Vec<QueryFile>, Failure> {
+pub fn read_query_files(folder: &Path) -> Result<Vec<QueryFile>, Failure> {
     let mut files = Vec::new();
-    collect(folder, &[], &mut files).map_err(|why| {
+    collect_query_files(folder, &[], &mut files).map_err(|why| {
         Failure::not_known(format!(
             "--queries: {} cannot be read ({why}). Name the folder that has your SQL files.",
             folder.display()
@@ -28,7 +28,11 @@ pub fn read(folder: &Path) -> Result<Vec<QueryFile>, Failure> {
     Ok(files)
 }
 
-fn collect(folder: &Path, above: &[String], files: &mut Vec<QueryFile>) -> io::Result<()> {
+fn collect_query_files(
+    folder: &Path,
+    above: &[String],
+    files: &mut Vec<QueryFile>,
+) -> io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
@@ -36,29 +40,30 @@ fn collect(folder: &Path, above: &[String], files: &mut Vec<QueryFile>) -> io::R
             continue;
         }
         let (file, path) = (entry.path(), [above, &[name]].concat());
-        if file.is_dir() && path.len() < DEEPEST {
-            collect(&file, &path, files)?;
-        } else if files.len() == MOST_FILES {
+        if file.is_dir() && path.len() < MAX_QUERY_FILE_DEPTH {
+            collect_query_files(&file, &path, files)?;
+        } else if files.len() == MAX_QUERY_FILES {
             return Err(io::Error::other(format!(
-                "it has more than {MOST_FILES} files"
+                "it has more than {MAX_QUERY_FILES} files"
             )));
         } else {
             files.push(QueryFile {
                 shown: file.display().to_string(),
                 path,
-                text: text_of(&file).map_err(|why| why.to_string()),
+                text: read_file_with_limits(&file).map_err(|why| why.to_string()),
             });
         }
     }
     Ok(())
 }
 
-/// Names each file that a database cannot use. A failed connection is left to the command itself.
-pub async fn warn(all: &[Settings], out: &mut Out<'_>) {
-    for store in all.iter().flat_map(connect::patient_store) {
-        let replacements = store.replacements().await.unwrap_or_default();
-        for warning in replacements.iter().filter_map(Replacement::warning) {
-            out.error(&warning);
+/// Warns about each SQL file of `--queries` that a database cannot use. A failed connection is left for the command
+/// itself to report.
+pub async fn warn_about_unusable_query_files(all: &[Settings], out: &mut Out<'_>) {
+    for store in all.iter().flat_map(connect::build_store_for_command) {
+        let replacements = store.query_file_replacements().await.unwrap_or_default();
+        for warning in replacements.iter().filter_map(QueryFileOutcome::warning) {
+            out.print_error(&warning);
         }
     }
 }

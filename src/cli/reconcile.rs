@@ -9,39 +9,39 @@ use super::args::ReconcileArgs;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
 use config::settings::Settings;
-use load::{Loader, NotLoaded};
+use load::{ReportLoadError, SettlementReportLoader};
 use payments::ids::ProviderName;
 use settlement::error::BadReport;
-use settlement::format::{FORMATS, Format};
+use settlement::format::{SETTLEMENT_REPORT_FORMATS, SettlementReportFormat};
 
-/// Loads each report separately, so that a bad one does not stop the others.
+/// Loads each settlement report separately, so that a bad one does not stop the others.
 pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
     if let Some(report) = &args.withdraw {
         return withdraw::run(report, args, settings, out).await;
     }
-    let format = find_format(args.provider.as_deref().unwrap_or_default())?;
-    let store = connect::patient_store(settings).map_err(Failure::no_answer)?;
-    let loader = Loader {
-        store: store.for_reports(),
+    let format = find_report_format(args.provider.as_deref().unwrap_or_default())?;
+    let store = connect::build_store_for_command(settings).map_err(Failure::result_undetermined)?;
+    let loader = SettlementReportLoader {
+        store: store.with_report_load_timeout(),
         operator: settings.operator.clone(),
         provider: ProviderName::new(args.name.as_deref().unwrap_or(format.name)),
         format,
-        options: args.options(),
+        options: args.report_parsing_options(),
     };
     let mut worst = ExitCode::Ok;
     for file in &args.files {
         let code = match loader.load(file, out).await {
-            Ok(settled) => result::print(file, &settled, format, args, out),
+            Ok(settled) => result::print_reconciliation_result(file, &settled, format, args, out),
             Err(why) => {
-                out.error(&format!(
+                out.print_error(&format!(
                     "{}: {}. Nothing from this file was loaded.",
                     file.display(),
                     why.to_string().trim_end_matches('.')
                 ));
                 match why {
-                    NotLoaded::Report(BadReport::Unreadable(_) | BadReport::NoFile)
-                    | NotLoaded::Store(_) => ExitCode::NotKnown,
-                    NotLoaded::Report(_) | NotLoaded::Refused(_) => ExitCode::Finding,
+                    ReportLoadError::Report(BadReport::Unreadable(_) | BadReport::NoFile)
+                    | ReportLoadError::Store(_) => ExitCode::NotKnown,
+                    ReportLoadError::Report(_) | ReportLoadError::Refused(_) => ExitCode::Finding,
                 }
             }
         };
@@ -52,12 +52,15 @@ pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -
     Ok(worst)
 }
 
-fn find_format(name: &str) -> Result<&'static Format, Failure> {
-    let found = FORMATS
+fn find_report_format(name: &str) -> Result<&'static SettlementReportFormat, Failure> {
+    let found = SETTLEMENT_REPORT_FORMATS
         .iter()
         .find(|format| format.name.eq_ignore_ascii_case(name));
     found.ok_or_else(|| {
-        let known: Vec<&str> = FORMATS.iter().map(|format| format.name).collect();
+        let known: Vec<&str> = SETTLEMENT_REPORT_FORMATS
+            .iter()
+            .map(|format| format.name)
+            .collect();
         Failure::not_known(format!(
             "--provider {name} is not a known report format. Use one of: {}",
             known.join(", ")

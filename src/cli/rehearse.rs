@@ -11,14 +11,14 @@ use serde_json::json;
 use super::connect;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
-use engine::account::{Account, Setup};
+use engine::account::{Account, ProviderAccountSetup};
 use engine::clock;
 use engine::rehearse::Rehearsal;
 use engine::session::Session;
 use monitor::store_error::StoreError;
-use pgconnect::Variable;
-use rehearsal::report::{LINK, Report, payments};
-use rehearsal::summary::Summary;
+use pgconnect::EnvVarReader;
+use rehearsal::report::{BROKEN_JOIN_COLUMN_LABEL, Report, format_payment_count};
+use rehearsal::summary::SavedRehearsalSummary;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct RehearseArgs {
@@ -30,10 +30,10 @@ pub struct RehearseArgs {
 pub async fn run(
     args: &RehearseArgs,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let rehearsed = Box::pin(rehearse(settings, variable, out)).await;
+    let rehearsed = Box::pin(rehearse_configuration(settings, variable, out)).await;
     let report = rehearsed
         .as_ref()
         .cloned()
@@ -42,12 +42,12 @@ pub async fn run(
             ..Report::default()
         });
     if args.json {
-        out.json(&json!(report));
+        out.print_json(&json!(report));
     }
     rehearsed?;
-    let summary = last_result::keep(&report, settings, variable, out);
+    let summary = last_result::save_rehearsal_result(&report, settings, variable, out);
     if !args.json {
-        print(&report, &summary, out);
+        print_rehearsal_report(&report, &summary, out);
     }
     Ok(match (report.differences.is_empty(), report.tried) {
         (_, 0) => ExitCode::NotKnown,
@@ -56,64 +56,69 @@ pub async fn run(
     })
 }
 
-pub async fn rehearse(
+pub async fn rehearse_configuration(
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<Report, Failure> {
-    let (session, unusable) = open_session(settings, variable)
+    let (session, unusable) = open_rehearsal_session(settings, variable)
         .await
-        .map_err(Failure::no_answer)?;
+        .map_err(Failure::result_undetermined)?;
     for why in unusable {
-        out.error(&why);
+        out.print_error(&why);
     }
     let mut rehearsal = Rehearsal::begin(&session)
         .await
-        .map_err(Failure::no_answer)?;
-    look_up_all(&mut rehearsal, &session, out)
+        .map_err(Failure::result_undetermined)?;
+    look_up_finished_payments(&mut rehearsal, &session, out)
         .await
-        .map_err(Failure::no_answer)?;
-    let mut report = Box::pin(rehearsal.report(&session))
+        .map_err(Failure::result_undetermined)?;
+    let mut report = Box::pin(rehearsal.build_report(&session))
         .await
-        .map_err(Failure::no_answer)?;
-    let learned = rehearsal.calibrations(&session).await;
+        .map_err(Failure::result_undetermined)?;
+    let learned = rehearsal.calibration_reports(&session).await;
     for adapter in &settings.providers {
         let sentences = learned
             .get(&adapter.name)
-            .map(|one| corrections::sentences(adapter, one));
+            .map(|one| corrections::describe_provider_config_fixes(adapter, one));
         report.corrected.extend(sentences.into_iter().flatten());
     }
     Ok(report)
 }
 
-/// Returns a session of its own for a rehearsal, and the errors of the providers that cannot be asked.
-pub async fn open_session(
+/// Opens a separate session for a rehearsal, which tests the configuration on finished payments. Also returns the
+/// errors of the providers that cannot be asked.
+pub async fn open_rehearsal_session(
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
 ) -> Result<(Session, Vec<String>), StoreError> {
-    let store = connect::patient_store(settings).map_err(|why| StoreError::Unreachable {
-        why: why.to_string(),
-    })?;
+    let store =
+        connect::build_store_for_command(settings).map_err(|why| StoreError::Unreachable {
+            why: why.to_string(),
+        })?;
     let store = Arc::new(store);
     // This store hides which rows store a charge, so what its look-ups learn must stay in memory.
     let (mut providers, mut unusable) = (Vec::new(), Vec::new());
-    for (_, opened) in connect::providers(settings, variable) {
+    for (_, opened) in connect::open_configured_providers(settings, variable) {
         match opened {
             Ok(provider) => {
-                let setup =
-                    Setup::in_memory(Arc::new(provider), settings.name(), Arc::clone(&store));
+                let setup = ProviderAccountSetup::in_memory(
+                    Arc::new(provider),
+                    settings.environment_name(),
+                    Arc::clone(&store),
+                );
                 providers.push(Account::new(setup));
             }
             Err(why) => unusable.push(why.to_string()),
         }
     }
     Ok((
-        Session::connect(store, providers, settings.context()).await?,
+        Session::connect(store, providers, settings.safety_check_context()).await?,
         unusable,
     ))
 }
 
-pub async fn look_up_all(
+pub async fn look_up_finished_payments(
     rehearsal: &mut Rehearsal,
     session: &Session,
     out: &mut Out<'_>,
@@ -123,19 +128,19 @@ pub async fn look_up_all(
     while rehearsal.results.len() < all {
         // A log gets progress lines only if the rehearsal is slow.
         if out.is_terminal() || elapsed().as_secs() >= 2 {
-            out.progress(&format!(
+            out.print_progress(&format!(
                 "Rehearsing: {} of {all} finished payments looked up",
                 rehearsal.results.len()
             ));
         }
-        Box::pin(rehearsal.look_up_next(session)).await?;
+        Box::pin(rehearsal.look_up_next_batch(session)).await?;
     }
     Ok(())
 }
 
-pub fn print(report: &Report, summary: &Summary, out: &mut Out<'_>) {
-    out.line(&format!("{}.", summary.headline()));
-    print_differences(report, out);
+pub fn print_rehearsal_report(report: &Report, summary: &SavedRehearsalSummary, out: &mut Out<'_>) {
+    out.print_line(&format!("{}.", summary.headline()));
+    print_rehearsal_differences(report, out);
     for (heading, lines) in [
         (
             "Wrong in the configuration, and corrected from your paid payments:",
@@ -144,31 +149,31 @@ pub fn print(report: &Report, summary: &Summary, out: &mut Out<'_>) {
         ("Not judged:", &report.not_judged),
     ] {
         if !lines.is_empty() {
-            out.line("");
-            out.line(heading);
+            out.print_line("");
+            out.print_line(heading);
         }
         for line in lines {
-            out.line(&format!("  {line}"));
+            out.print_line(&format!("  {line}"));
         }
     }
 }
 
-pub fn print_differences(report: &Report, out: &mut Out<'_>) {
+pub fn print_rehearsal_differences(report: &Report, out: &mut Out<'_>) {
     for difference in &report.differences {
         let subject = match (difference.column.as_deref(), difference.step) {
             (Some("*"), Some(step)) => format!("[finish.{}] {}", step.as_str(), difference.table),
             (Some(column), Some(step)) => {
                 format!("[finish.{}] {}.{column}", step.as_str(), difference.table)
             }
-            (Some(LINK), None) => "The link to the records".to_owned(),
+            (Some(BROKEN_JOIN_COLUMN_LABEL), None) => "The link to the records".to_owned(),
             _ => "The look-up".to_owned(),
         };
-        out.line("");
-        out.line(&match difference.payments {
+        out.print_line("");
+        out.print_line(&match difference.payments {
             0 => format!("{subject} does not work."),
-            count => format!("{subject} differs for {}.", payments(count)),
+            count => format!("{subject} differs for {}.", format_payment_count(count)),
         });
-        out.line(&format!("  {}", difference.detail));
-        out.line(&format!("  fix: {}", difference.fix));
+        out.print_line(&format!("  {}", difference.detail));
+        out.print_line(&format!("  fix: {}", difference.fix));
     }
 }

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use clap::Args;
 
-use super::args::values::{Since, since};
+use super::args::values::{TimeRangeStart, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
 use crate::shell::{export, report};
 use config::settings::Settings;
-use engine::live::Cadence;
-use engine::observer::Depth;
-use engine::report::{DEFAULT_PERIOD, Subject, gather};
+use engine::live::ReconciliationRunMode;
+use engine::observer::SnapshotDepth;
+use engine::report::{DEFAULT_REPORT_PERIOD, IncidentReportScope, gather_incident_report};
 use engine::session::Session;
 use payments::query::Window;
 use payments::time;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
@@ -25,10 +25,10 @@ use pgconnect::Variable;
 pub struct ReportArgs {
     /// The start of the incident, as a time or as a duration before now [default: found in the last 24 hours]
     #[arg(long, value_name = "TIME", value_parser = since)]
-    pub since: Option<Since>,
+    pub since: Option<TimeRangeStart>,
     /// The end of the incident, as a time or as a duration before now [default: now]
     #[arg(long, value_name = "TIME", value_parser = since)]
-    pub until: Option<Since>,
+    pub until: Option<TimeRangeStart>,
     /// Report on the payments that were acted on under this ticket, and on those of the same time that are still open
     #[arg(long, value_name = "TICKET", conflicts_with_all = ["since", "until"])]
     pub ticket: Option<String>,
@@ -43,43 +43,49 @@ pub struct ReportArgs {
 pub async fn run(
     args: &ReportArgs,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let all = std::slice::from_ref(settings);
-    let (mut consoles, unusable) =
-        connect::consoles(all, connect::patient_store, Cadence::Once, variable);
+    let (mut consoles, unusable) = connect::build_consoles(
+        all,
+        connect::build_store_for_command,
+        ReconciliationRunMode::Once,
+        variable,
+    );
     let console = consoles
         .pop()
-        .ok_or_else(|| Failure::no_answer("no database is selected"))??;
+        .ok_or_else(|| Failure::result_undetermined("no database is selected"))??;
     for why in unusable {
-        out.error(&why);
+        out.print_error(&why);
     }
     let store = Arc::clone(console.observer.store());
     let session = Session::connect(store, console.providers, console.setup.context).await;
-    let session = session.map_err(Failure::no_answer)?;
-    let snapshot = Box::pin(console.observer.observe(Depth::Complete)).await;
-    let snapshot = snapshot.map_err(Failure::no_answer)?;
+    let session = session.map_err(Failure::result_undetermined)?;
+    let snapshot = Box::pin(console.observer.take_snapshot(SnapshotDepth::Complete)).await;
+    let snapshot = snapshot.map_err(Failure::result_undetermined)?;
     let subject = match &args.ticket {
-        Some(ticket) => Subject::Ticket(ticket.trim().to_owned()),
-        None if args.since.is_none() => Subject::IncidentIn(period(args, snapshot.db_now)?),
-        None => Subject::Period(period(args, snapshot.db_now)?),
+        Some(ticket) => IncidentReportScope::Ticket(ticket.trim().to_owned()),
+        None if args.since.is_none() => {
+            IncidentReportScope::IncidentIn(incident_time_window(args, snapshot.db_now)?)
+        }
+        None => IncidentReportScope::Period(incident_time_window(args, snapshot.db_now)?),
     };
-    let report = Box::pin(gather(&session, subject, &snapshot)).await;
-    let report = report.map_err(Failure::no_answer)?;
+    let report = Box::pin(gather_incident_report(&session, subject, &snapshot)).await;
+    let report = report.map_err(Failure::result_undetermined)?;
     if args.json {
-        out.json(&report::json(&report));
+        out.print_json(&report::incident_report_json(&report));
     } else {
-        out.block(&report::markdown(&report));
+        out.print_lines(&report::incident_report_markdown(&report));
     }
     if let Some(file) = &args.customers {
-        export::write_new(file, &report::mailing_list(&report)).map_err(|why| {
+        export::write_new_private_file(file, &report::affected_customers_csv(&report)).map_err(|why| {
             Failure::not_known(format!(
                 "{} was not written: {why}. Choose a new file name in a folder that you can write to.",
                 file.display()
             ))
         })?;
-        out.error(&format!(
+        out.print_error(&format!(
             "The customers were written to {}, and are not masked there.",
             file.display()
         ));
@@ -91,16 +97,20 @@ pub async fn run(
     })
 }
 
-fn period(args: &ReportArgs, now: time::Instant) -> Result<Window, Failure> {
-    let to = args.until.map_or(now, |until| until.from(now));
+fn incident_time_window(args: &ReportArgs, now: time::Instant) -> Result<Window, Failure> {
+    let to = args
+        .until
+        .map_or(now, |until| until.resolve_start_time(now));
     let from = args
         .since
-        .map_or(DEFAULT_PERIOD.before(to), |since| since.from(now));
+        .map_or(DEFAULT_REPORT_PERIOD.before(to), |since| {
+            since.resolve_start_time(now)
+        });
     if from >= to {
         return Err(Failure::not_known(format!(
             "The start ({}) is not before the end ({}). Correct --since or --until.",
-            time::stamp(from),
-            time::stamp(to)
+            time::format_timestamp(from),
+            time::format_timestamp(to)
         )));
     }
     Ok(Window { from, to })

@@ -14,17 +14,17 @@ use clap::{ArgGroup, Args};
 
 use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
-use approve::Requests;
+use approve::ApprovalSelector;
 use config::settings::Settings;
 use engine::session::Session;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
 use payments::time::Seconds;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
-pub use plan_files::KEPT_FOR;
+pub use plan_files::PLAN_FILE_RETENTION;
 
-pub(super) use report::{ADOPT, ADOPT_EXPLAINED};
+pub(super) use report::{MARK_AS_PAID_EXPLANATION, MARK_AS_PAID_STEP_NAME};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
@@ -45,7 +45,7 @@ pub struct ResumeArgs {
     pub key: Option<String>,
     /// The order that this record belongs to, for cases where neither your rows nor the provider's
     /// charge name an order
-    #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = order)]
+    #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = parse_order_id)]
     pub order: Option<OrderId>,
     /// Look up everything that is stuck or has an unknown outcome; the plan leaves out every step
     /// that may lead to a charge
@@ -57,7 +57,7 @@ pub struct ResumeArgs {
     /// Show the approval requests of somebody else's plan, or one request (ap_17); with --act, look
     /// up the payments at the provider and approve the requests
     #[arg(long, value_name = "PLAN")]
-    pub approve: Option<Requests>,
+    pub approve: Option<ApprovalSelector>,
     /// Your reason for the change, such as what you observed; this is stored in the audit log
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["scope", "all"])]
     pub reason: Option<String>,
@@ -72,7 +72,7 @@ pub struct ResumeArgs {
     pub json: bool,
 }
 
-fn order(text: &str) -> Result<OrderId, &'static str> {
+fn parse_order_id(text: &str) -> Result<OrderId, &'static str> {
     match text.trim() {
         "" => Err("expected the order's id as your tables store it"),
         id => Ok(OrderId::new(id)),
@@ -82,7 +82,7 @@ fn order(text: &str) -> Result<OrderId, &'static str> {
 pub async fn run(
     args: &ResumeArgs,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     if let Some(id) = &args.apply {
@@ -97,15 +97,15 @@ pub async fn run(
 /// Connects to the database, and warns about providers that cannot be asked.
 async fn open_session(
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<Session, Failure> {
-    let store = Arc::new(connect::patient_store(settings)?);
-    let (providers, unusable) = connect::open_accounts(settings, &store, variable);
-    let session = Session::connect(store, providers, settings.context()).await;
-    let session = session.map_err(Failure::no_answer)?;
+    let store = Arc::new(connect::build_store_for_command(settings)?);
+    let (providers, unusable) = connect::open_provider_accounts(settings, &store, variable);
+    let session = Session::connect(store, providers, settings.safety_check_context()).await;
+    let session = session.map_err(Failure::result_undetermined)?;
     for why in unusable {
-        out.error(&why);
+        out.print_error(&why);
     }
     Ok(session)
 }

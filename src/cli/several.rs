@@ -12,23 +12,23 @@ use engine::clock;
 
 /// Returns the timeout for slow databases once another one has a result: twice what that took, and
 /// at least 2 s, counted from the start.
-pub fn patience(took: Duration) -> Duration {
+pub fn slow_database_timeout(took: Duration) -> Duration {
     took.saturating_mul(2).max(Duration::from_secs(2))
 }
 
 /// Until there is a result, the databases that are still being searched are reported after this
 /// long.
-const MEANWHILE: Duration = Duration::from_secs(1);
+const SEARCH_PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
-/// The result from one database.
-pub enum Found<T> {
+/// The result of searching one database.
+pub enum DatabaseSearchResult<T> {
     Here(T),
     Nothing,
     NotKnown(String),
 }
 
 /// The result from the only database that found something.
-pub struct Place<'s, T> {
+pub struct SingleDatabaseMatch<'s, T> {
     pub found: T,
     pub settings: &'s Settings,
     /// The best possible exit code. It is "not known" while another database may have more.
@@ -39,46 +39,48 @@ pub struct Place<'s, T> {
 
 /// Searches all databases. Results are never merged, because the same id in another database
 /// belongs to another customer.
-pub async fn find<'s, T>(
+pub async fn search_all_databases<'s, T>(
     all: &'s [Settings],
     out: &mut Out<'_>,
-    ask: impl AsyncFn(&Settings) -> Found<T>,
-) -> Found<Place<'s, T>> {
+    ask: impl AsyncFn(&Settings) -> DatabaseSearchResult<T>,
+) -> DatabaseSearchResult<SingleDatabaseMatch<'s, T>> {
     let (mut places, mut unreachable) = (Vec::new(), Vec::new());
-    for (settings, answer) in all.iter().zip(answers(all, out, ask).await) {
+    for (settings, answer) in all.iter().zip(collect_search_results(all, out, ask).await) {
         match answer {
-            Found::Here(found) => places.push((settings, found)),
-            Found::NotKnown(why) if all.len() == 1 => unreachable.push(why),
-            Found::NotKnown(why) => unreachable.push(format!("{}: {why}", settings.name())),
-            Found::Nothing => {}
+            DatabaseSearchResult::Here(found) => places.push((settings, found)),
+            DatabaseSearchResult::NotKnown(why) if all.len() == 1 => unreachable.push(why),
+            DatabaseSearchResult::NotKnown(why) => {
+                unreachable.push(format!("{}: {why}", settings.environment_name()));
+            }
+            DatabaseSearchResult::Nothing => {}
         }
     }
     let names = places
         .iter()
-        .map(|(settings, _)| settings.name())
+        .map(|(settings, _)| settings.environment_name())
         .collect::<Vec<_>>()
         .join(", ");
     match (places.pop(), places.is_empty()) {
-        (None, _) if unreachable.is_empty() => Found::Nothing,
-        (None, _) => Found::NotKnown(unreachable.join("\n")),
-        (Some(_), false) => Found::NotKnown(format!(
+        (None, _) if unreachable.is_empty() => DatabaseSearchResult::Nothing,
+        (None, _) => DatabaseSearchResult::NotKnown(unreachable.join("\n")),
+        (Some(_), false) => DatabaseSearchResult::NotKnown(format!(
             "There are matches in several databases ({names}), which may belong to different \
              customers. Choose one with -e NAME."
         )),
         (Some((settings, found)), true) => {
             if all.len() > 1 {
-                out.error(&format!("Found in {names}."));
+                out.print_error(&format!("Found in {names}."));
             }
             for why in &mut unreachable {
                 why.insert_str(0, "NOT KNOWN whether there are more matches in ");
-                out.error(why);
+                out.print_error(why);
             }
             let at_best = if unreachable.is_empty() {
                 ExitCode::Ok
             } else {
                 ExitCode::NotKnown
             };
-            Found::Here(Place {
+            DatabaseSearchResult::Here(SingleDatabaseMatch {
                 found,
                 settings,
                 at_best,
@@ -89,29 +91,29 @@ pub async fn find<'s, T>(
 }
 
 /// Returns each database's result. Once one has a match, slow ones are waited for only briefly.
-async fn answers<T>(
+async fn collect_search_results<T>(
     all: &[Settings],
     out: &mut Out<'_>,
-    ask: impl AsyncFn(&Settings) -> Found<T>,
-) -> Vec<Found<T>> {
+    ask: impl AsyncFn(&Settings) -> DatabaseSearchResult<T>,
+) -> Vec<DatabaseSearchResult<T>> {
     let mut asked: FuturesUnordered<_> = all
         .iter()
-        .map(async |one| (one.name(), ask(one).await))
+        .map(async |one| (one.environment_name(), ask(one).await))
         .collect();
     let (mut answers, waited, mut message) = (BTreeMap::new(), clock::stopwatch(), 0);
     while !asked.is_empty()
         && !answers
             .values()
-            .any(|found| matches!(found, Found::Here(_)))
+            .any(|found| matches!(found, DatabaseSearchResult::Here(_)))
     {
-        if let Some(next) = clock::within(MEANWHILE, asked.next()).await {
+        if let Some(next) = clock::with_timeout(SEARCH_PROGRESS_DELAY, asked.next()).await {
             answers.extend(next);
         } else if std::mem::replace(&mut message, answers.len()) < answers.len() {
             let waiting = all
                 .iter()
-                .map(Settings::name)
+                .map(Settings::environment_name)
                 .filter(|name| !answers.contains_key(name));
-            out.error(&format!(
+            out.print_error(&format!(
                 "Not found so far. Still searching {}.",
                 waiting.collect::<Vec<_>>().join(", ")
             ));
@@ -121,15 +123,19 @@ async fn answers<T>(
         answers.extend([next]);
         std::future::ready(())
     });
-    clock::within(patience(waited()).saturating_sub(waited()), rest).await;
+    clock::with_timeout(
+        slow_database_timeout(waited()).saturating_sub(waited()),
+        rest,
+    )
+    .await;
     let slow = || {
-        Found::NotKnown(
+        DatabaseSearchResult::NotKnown(
             "this database was slower than the others and timed out. Search it separately \
              with -e NAME"
                 .into(),
         )
     };
     all.iter()
-        .map(|one| answers.remove(one.name()).unwrap_or_else(slow))
+        .map(|one| answers.remove(one.environment_name()).unwrap_or_else(slow))
         .collect()
 }

@@ -8,88 +8,104 @@ use serde_json::{Value, json};
 use super::args::ShowArgs;
 use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
-use crate::cli::several::{self, Found, Place};
-use ::guard::record_facts::RecordFacts;
+use crate::cli::several::{self, DatabaseSearchResult, SingleDatabaseMatch};
+use ::guard::record_facts::RecordWithHistory;
 use ::guard::{action, plan};
 use config::settings::Settings;
-use engine::inquiry::Inquiry;
+use engine::inquiry::SupportCaseData;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::recovery::Decision;
-use triage::verdict::Triage;
+use triage::verdict::SupportCaseVerdict;
 
-/// Reads the record and prints it.
+/// Reads one payment or idempotency record and prints it.
 pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> CommandResult {
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
-    let ask = async |settings: &Settings| match read(&id, settings).await {
-        Ok(read) => read.map_or(Found::Nothing, Found::Here),
-        Err(failure) => Found::NotKnown(failure.why),
+    let ask = async |settings: &Settings| match read_record_and_verdict(&id, settings).await {
+        Ok(read) => read.map_or(DatabaseSearchResult::Nothing, DatabaseSearchResult::Here),
+        Err(failure) => DatabaseSearchResult::NotKnown(failure.why),
     };
-    let Place {
-        found: Read {
-            record_facts,
-            triage,
-            warning,
-        },
+    let SingleDatabaseMatch {
+        found:
+            RecordWithVerdict {
+                record_facts,
+                triage,
+                warning,
+            },
         settings,
         at_best,
         ..
-    } = match several::find(all, out, ask).await {
-        Found::Here(place) => place,
-        Found::NotKnown(why) => return Err(Failure::no_answer(why)),
-        Found::Nothing => {
+    } = match several::search_all_databases(all, out, ask).await {
+        DatabaseSearchResult::Here(place) => place,
+        DatabaseSearchResult::NotKnown(why) => return Err(Failure::result_undetermined(why)),
+        DatabaseSearchResult::Nothing => {
             let why = format!(
                 "There is no record {id}. Check both the scope and the key: unstuck show \
                  SCOPE KEY"
             );
-            return Err(Failure::finding(why));
+            return Err(Failure::problem_or_refusal(why));
         }
     };
-    let decision = plan::step_of(&record_facts, &settings.context());
+    let decision = plan::current_recovery_decision(&record_facts, &settings.safety_check_context());
     if args.json {
-        out.json(&as_json(&record_facts, &decision, triage.as_ref()));
+        out.print_json(&record_json(&record_facts, &decision, triage.as_ref()));
     } else {
-        out.block(&text::page(&record_facts, &decision, triage.as_ref()).plain());
+        out.print_lines(
+            &text::build_record_details_page(&record_facts, &decision, triage.as_ref())
+                .to_plain_text(),
+        );
     }
     warning.map_or(Ok(at_best), |warning| Err(warning.into()))
 }
 
-struct Read {
-    record_facts: RecordFacts,
-    triage: Option<Triage>,
+struct RecordWithVerdict {
+    record_facts: RecordWithHistory,
+    triage: Option<SupportCaseVerdict>,
     /// A data warning: the reason why the record that was read may be out of date.
     warning: Option<StoreError>,
 }
 
-/// Reads the record and the triage case of its order. If the mapping cannot provide a case, there
-/// is no verdict.
-async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failure> {
-    let store = &connect::patient_store(settings)?;
+/// Reads the idempotency record and the triage case of its order. If the table mapping cannot provide a triage case,
+/// there is no verdict.
+async fn read_record_and_verdict(
+    id: &RecordId,
+    settings: &Settings,
+) -> Result<Option<RecordWithVerdict>, Failure> {
+    let store = &connect::build_store_for_command(settings)?;
     let (record_facts, warning) = (
-        store.record_facts(id).await?,
-        store.sees_all_rows().await.err(),
+        store.load_record_with_history(id).await?,
+        store.ensure_all_rows_visible().await.err(),
     );
     let Some(record_facts) = record_facts else {
         let not_known = |warning| {
-            Failure::no_answer(format!(
+            Failure::result_undetermined(format!(
                 "it is not certain whether record {id} exists. {warning}"
             ))
         };
         return warning.map_or(Ok(None), |warning| Err(not_known(warning)));
     };
-    let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
+    let inquiry = match SupportCaseData::read_for_idempotency_records(
+        store,
+        std::slice::from_ref(id),
+    )
+    .await
+    {
         Err(StoreError::CannotAnswer { .. }) => None,
         other => other?,
     };
-    Ok(Some(Read {
+    Ok(Some(RecordWithVerdict {
         record_facts,
-        triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1),
+        triage: inquiry.map(|inquiry| inquiry.triage_verdict(&settings.safety_check_context()).1),
         warning,
     }))
 }
 
-/// Returns the record as one JSON object. Unknown values are null.
-fn as_json(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Value {
+/// Returns the idempotency record, with its provider look-ups and verdict, as one JSON object. Unknown values are null.
+fn record_json(
+    record_facts: &RecordWithHistory,
+    decision: &Decision,
+    triage: Option<&SupportCaseVerdict>,
+) -> Value {
     json!({
         "verdict": triage.map(|is| is.verdict),
         "next": triage.map(|is| is.next),
@@ -107,8 +123,8 @@ fn as_json(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Tria
         "siblings": record_facts.detail.siblings,
         "evidence": record_facts.evidence,
         "timeline": record_facts.timeline.value(),
-        "timeline_not_known": record_facts.timeline.why_not(),
-        "waiting_for_service": record_facts.waiting_decision().map(|waiting| json!({
+        "timeline_not_known": record_facts.timeline.missing_value_reason(),
+        "waiting_for_service": record_facts.decision_awaiting_service().map(|waiting| json!({
             "decision": waiting.number,
             "action": waiting.action,
             "provider_ref": waiting.provider_ref,
@@ -116,9 +132,9 @@ fn as_json(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Tria
         })),
         "next_step": {
             "row": decision.row,
-            "word": action::next_step_label(&decision.step),
-            "title": action::resume_title(&decision.step),
-            "says": text::step(&decision.step),
+            "word": action::recovery_step_short_name(&decision.step),
+            "title": action::recovery_step_title(&decision.step),
+            "says": text::describe_next_step(&decision.step),
             "step": decision.step,
         },
     })

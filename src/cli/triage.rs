@@ -11,45 +11,47 @@ mod refunds;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use triage::reply::Languages;
+use triage::reply::ReplyLanguages;
 
 use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::several::{self, Found, Place};
+use crate::cli::several::{self, DatabaseSearchResult, SingleDatabaseMatch};
 use crate::shell::export;
-use ::triage::candidates::{Candidate, customer_rows};
+use ::triage::candidates::{PaymentSearchMatch, customer_payment_table_rows};
 use ::triage::case::Case;
-use ::triage::case::file::to_json;
-use ::triage::lanes::Lanes;
-use ::triage::page::{self, svg::svg};
-use ::triage::reply::{Language, customer};
-use ::triage::search_term::unused_sentence;
-use ::triage::verdict::{self, Cause, Confidence, OrderAnswer, Triage, Verdict};
+use ::triage::case::file::case_to_masked_json;
+use ::triage::lanes::CaseTimeline;
+use ::triage::page::{self, svg::render_timeline_svg};
+use ::triage::reply::{ReplyLanguage, customer_reply_text};
+use ::triage::search_term::unused_terms_message;
+use ::triage::verdict::{self, Cause, Confidence, OrderVerdict, SupportCaseVerdict, Verdict};
 use config::settings::Settings;
-use find::Refused;
-use gather::Search;
-use payments::mask::Masks;
-use payments::text::page::Page;
-use pgconnect::Variable;
+use find::TriageSearchError;
+use gather::TriageSearchExtent;
+use payments::mask::SensitiveDataMasker;
+use payments::text::page::ExportDocument;
+use pgconnect::EnvVarReader;
 
-pub use find::MOST_ORDERS;
+pub use find::MAX_ORDERS_PER_VERDICT;
 
 /// Prints the verdict for an evidence bundle, without a database or a provider.
-pub fn from_bundle(
+pub fn print_verdict_for_bundle(
     args: &TriageArgs,
     file: &Path,
-    languages: &Languages,
+    languages: &ReplyLanguages,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let read = open_bundle::read(file).map_err(Failure::no_answer)?;
+    let read = open_bundle::read_evidence_bundle(file).map_err(Failure::result_undetermined)?;
     read.passed_over
         .iter()
-        .for_each(|message| out.error(message));
-    let language = languages.find(&args.language).map_err(Failure::not_known)?;
-    answer(
+        .for_each(|message| out.print_error(message));
+    let language = languages
+        .find_by_code(&args.language)
+        .map_err(Failure::not_known)?;
+    print_verdict(
         args,
         &read.case,
-        &Extras::default(),
+        &TriageSupplementaryInfo::default(),
         language,
         &format!("unstuck triage --from {}", file.display()),
         out,
@@ -60,16 +62,18 @@ pub fn from_bundle(
 pub async fn run(
     args: &TriageArgs,
     all: &[Settings],
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let languages = all
         .first()
         .map(|settings| settings.team.languages.clone())
         .unwrap_or_default();
-    let language = languages.find(&args.language).map_err(Failure::not_known)?;
+    let language = languages
+        .find_by_code(&args.language)
+        .map_err(Failure::not_known)?;
     if let Some(file) = &args.refunds {
-        refunds::check_name(file)?;
+        refunds::check_output_file_name(file)?;
     }
     let what = args.what.as_deref().unwrap_or_default();
     // All databases are searched before the provider. A charge counts as having no rows only if
@@ -77,98 +81,99 @@ pub async fn run(
     let first = all.get(..1).unwrap_or_default();
     let passes = if all.len() > 1 && args.lookup {
         vec![
-            (Search::Database, all),
-            (Search::Provider, all),
-            (Search::AnyCharge, first),
+            (TriageSearchExtent::Database, all),
+            (TriageSearchExtent::Provider, all),
+            (TriageSearchExtent::AnyCharge, first),
         ]
     } else if all.len() > 1 {
-        vec![(Search::Database, all)]
+        vec![(TriageSearchExtent::Database, all)]
     } else {
-        vec![(Search::AnyCharge, all)]
+        vec![(TriageSearchExtent::AnyCharge, all)]
     };
-    let mut found = Found::Nothing;
+    let mut found = DatabaseSearchResult::Nothing;
     let gap = std::sync::OnceLock::new();
     for (search, places) in passes {
-        let ask = async |settings: &Settings| match Box::pin(gather::gather(
+        let ask = async |settings: &Settings| match Box::pin(gather::find_and_triage_case(
             args, what, search, settings, variable,
         ))
         .await
         {
-            Err(Refused::Nothing(_)) => Found::Nothing,
+            Err(TriageSearchError::Nothing(_)) => DatabaseSearchResult::Nothing,
             // The exact id is not here, so the search goes on elsewhere.
-            Err(incomplete @ Refused::NoExactMatch(_)) => {
+            Err(incomplete @ TriageSearchError::NoExactMatch(_)) => {
                 gap.get_or_init(|| incomplete);
-                Found::Nothing
+                DatabaseSearchResult::Nothing
             }
-            Err(Refused::NotKnown(why)) => Found::NotKnown(why),
-            found => Found::Here(found),
+            Err(TriageSearchError::NotKnown(why)) => DatabaseSearchResult::NotKnown(why),
+            found => DatabaseSearchResult::Here(found),
         };
-        found = several::find(places, out, ask).await;
-        if !matches!(found, Found::Nothing) {
+        found = several::search_all_databases(places, out, ask).await;
+        if !matches!(found, DatabaseSearchResult::Nothing) {
             break;
         }
     }
     let found = match found {
-        Found::Here(Place {
+        DatabaseSearchResult::Here(SingleDatabaseMatch {
             found,
             settings,
             at_best,
             unreachable,
         }) => found.map(|found| (found, settings, at_best, unreachable)),
-        Found::Nothing => Err(gap
+        DatabaseSearchResult::Nothing => Err(gap
             .into_inner()
-            .unwrap_or_else(|| Refused::Nothing(what.to_owned()))),
-        Found::NotKnown(why) => Err(Refused::NotKnown(why)),
+            .unwrap_or_else(|| TriageSearchError::Nothing(what.to_owned()))),
+        DatabaseSearchResult::NotKnown(why) => Err(TriageSearchError::NotKnown(why)),
     };
     let (gathered, settings, at_best, unreachable) = found.map_err(|refused| {
         if args.form.json {
-            out.json(&no_answer(what, &refused, language));
+            out.print_json(&failed_search_json(what, &refused, language));
         }
         refused.into_failure()
     })?;
     gathered
         .unanswered
         .iter()
-        .for_each(|message| out.error(message));
+        .for_each(|message| out.print_error(message));
     let place = if all.len() > 1 {
-        format!(" -e {}", settings.name())
+        format!(" -e {}", settings.environment_name())
     } else {
         String::new()
     };
     if all.len() > 1 && (args.refunds.is_some() || args.others) {
-        out.error(&format!(
+        out.print_error(&format!(
             "Other affected orders are searched for only in {}. For each other database, run \
              the command again with one of its payments.",
-            settings.name()
+            settings.environment_name()
         ));
     }
     let code = match &args.refunds {
-        Some(file) => refunds::write(args, file, &gathered, out).await?,
-        None if args.others => others::list(args, &gathered, out).await?,
+        Some(file) => refunds::write_refunds_file(args, file, &gathered, out).await?,
+        None if args.others => others::list_affected_orders(args, &gathered, out).await?,
         None => {
-            let extras = Extras::read(args, &gathered, unreachable, out).await;
-            let link = gathered.link() + &place;
-            answer(args, &gathered.case, &extras, language, &link, out)?
+            let extras =
+                TriageSupplementaryInfo::load_for_case(args, &gathered, unreachable, out).await;
+            let link = gathered.masked_command() + &place;
+            print_verdict(args, &gathered.case, &extras, language, &link, out)?
         }
     };
     Ok(if code == ExitCode::Ok { at_best } else { code })
 }
 
-/// What an answer shows besides its case.
+/// The additional information that is printed with a triage verdict, besides the case itself.
 #[derive(Default)]
-struct Extras {
+struct TriageSupplementaryInfo {
     /// A message for each database that did not respond.
     unreachable: Vec<String>,
     /// The terms of the search text that were not used.
     unused: Vec<String>,
     /// The payments of the same customer.
-    customer: Vec<Candidate>,
+    customer: Vec<PaymentSearchMatch>,
 }
 
-impl Extras {
-    async fn read(
+impl TriageSupplementaryInfo {
+    async fn load_for_case(
         args: &TriageArgs,
-        gathered: &gather::Gathered,
+        gathered: &gather::TriagedSupportCase,
         unreachable: Vec<String>,
         out: &mut Out<'_>,
     ) -> Self {
@@ -177,7 +182,7 @@ impl Extras {
         if !args.form.json && !args.form.svg {
             match Box::pin(gathered.store.payments_of_customer(&gathered.id)).await {
                 Ok(payments) => customer = payments,
-                Err(why) => out.error(&format!(
+                Err(why) => out.print_error(&format!(
                     "The customer's other payments are NOT KNOWN: {why}"
                 )),
             }
@@ -189,77 +194,92 @@ impl Extras {
         }
     }
 
-    fn add_to(&self, mut page: Page, case: &Case) -> Page {
+    fn add_customer_payments_section(
+        &self,
+        mut page: ExportDocument,
+        case: &Case,
+    ) -> ExportDocument {
         if self.customer.len() > 1 {
             let zone = case.zone.as_ref();
             let name = zone.map_or("UTC", |zone| &zone.name);
-            page.section(format!("This customer's payments ({name})"));
-            let mut masks = Masks::default();
-            let rows = customer_rows(&self.customer, zone).into_iter();
+            page.add_section(format!("This customer's payments ({name})"));
+            let mut masks = SensitiveDataMasker::default();
+            let rows = customer_payment_table_rows(&self.customer, zone).into_iter();
             let rows = rows.map(|row| {
-                row.map(|cell| masks.hide_in_id(&cell).into_owned())
+                row.map(|cell| masks.mask_personal_data_in_id(&cell).into_owned())
                     .to_vec()
             });
-            page.table(&["order", "amount", "when", "our status"], rows.collect());
+            page.add_table(&["order", "amount", "when", "our status"], rows.collect());
         }
         page
     }
 }
 
 /// Prints the verdict in the requested format.
-fn answer(
+fn print_verdict(
     args: &TriageArgs,
     case: &Case,
-    extras: &Extras,
-    language: &Language,
+    extras: &TriageSupplementaryInfo,
+    language: &ReplyLanguage,
     link: &str,
     out: &mut Out<'_>,
 ) -> CommandResult {
     if let Some(file) = &args.export {
-        write_new(file, &to_json(case)?)?;
+        write_new_file(file, &case_to_masked_json(case)?)?;
     }
-    let masked = case.clone().masked();
-    let mut is = verdict::judge(&masked);
+    let masked = case.clone().with_personal_data_masked();
+    let mut is = verdict::decide_support_case_verdict(&masked);
     is.missing.extend_from_slice(&extras.unreachable);
-    if let Some(sentence) = unused_sentence(&extras.unused) {
-        out.error(&sentence);
+    if let Some(sentence) = unused_terms_message(&extras.unused) {
+        out.print_error(&sentence);
     }
-    let whole_page = || extras.add_to(page::answer(&masked, &is, language, link), &masked);
+    let whole_page = || {
+        extras.add_customer_payments_section(
+            page::build_support_answer_page(&masked, &is, language, link),
+            &masked,
+        )
+    };
     if args.form.json {
-        out.json(&as_json(&masked, &is, language, &[], &extras.unused));
+        out.print_json(&verdict_json(&masked, &is, language, &[], &extras.unused));
     } else if args.form.md {
-        out.block(&whole_page().markdown());
+        out.print_lines(&whole_page().to_markdown());
     } else if args.form.svg {
         let title = masked.asked.clone().unwrap_or_else(|| "A case".to_owned());
-        let order = is.order_labels().map(|order| format!(" Order: {order}."));
+        let order = is
+            .format_order_numbers()
+            .map(|order| format!(" Order: {order}."));
         let subtitle = format!(
             "Verdict: {}. Confidence: {}.{}",
             is.verdict.as_str(),
             is.confidence.as_str(),
             order.unwrap_or_default()
         );
-        out.block(&svg(&Lanes::from_case(&masked), &title, &subtitle));
+        out.print_lines(&render_timeline_svg(
+            &CaseTimeline::from_case(&masked),
+            &title,
+            &subtitle,
+        ));
     } else {
-        out.block(&whole_page().plain());
+        out.print_lines(&whole_page().to_plain_text());
     }
     if let Some(file) = &args.export {
-        out.error(&format!(
+        out.print_error(&format!(
             "The evidence was written to {}, with customer data masked.",
             file.display()
         ));
     }
-    Ok(code(&is))
+    Ok(exit_code_for_verdict(&is))
 }
 
 /// Returns the verdict as one JSON object. Every field is present, and unknown values are null.
-fn as_json(
+fn verdict_json(
     case: &Case,
-    is: &Triage,
-    language: &Language,
-    candidates: &[Candidate],
+    is: &SupportCaseVerdict,
+    language: &ReplyLanguage,
+    candidates: &[PaymentSearchMatch],
     unused: &[String],
 ) -> Value {
-    let only: Option<&OrderAnswer> = match is.orders.as_slice() {
+    let only: Option<&OrderVerdict> = match is.orders.as_slice() {
         [one] => Some(one),
         [] | [..] => None,
     };
@@ -271,7 +291,7 @@ fn as_json(
         "orders": is.orders,
         "candidates": candidates,
         "unused_terms": unused,
-        "customer_text": customer(case, is, language),
+        "customer_text": customer_reply_text(case, is, language),
         "verdict": is.verdict,
         "cause": is.cause,
         "note": is.note,
@@ -279,32 +299,38 @@ fn as_json(
         "unattributed": case.unattributed.iter().filter_map(|charge| charge.provider_ref.as_ref()).collect::<Vec<_>>(),
         "lookup": case.lookup,
         "next": is.next,
-        "application_steps": ::triage::inquiry::application_steps(case, is),
+        "application_steps": ::triage::inquiry::application_recovery_instructions(case, is),
         "confidence": is.confidence,
         "story": is.story,
         "because": is.because,
         "missing": is.missing,
         "too_much": is.too_much,
-        "give_back": is.to_refund().collect::<Vec<_>>(),
+        "give_back": is.charges_to_refund().collect::<Vec<_>>(),
     })
 }
 
-/// Returns the same object for a search with no match or several. The reply then only says that the
-/// case is being checked.
-fn no_answer(what: &str, refused: &Refused, language: &Language) -> Value {
+/// Returns the verdict's JSON object for a search that had no match or several. The reply to the customer then only
+/// says that the case is being checked.
+fn failed_search_json(what: &str, refused: &TriageSearchError, language: &ReplyLanguage) -> Value {
     let case = Case {
         asked: Some(what.to_owned()),
         ..Case::default()
     }
-    .masked();
-    let is = Triage {
-        because: vec![refused.why()],
-        ..verdict::judge(&Case::default())
+    .with_personal_data_masked();
+    let is = SupportCaseVerdict {
+        because: vec![refused.message_text()],
+        ..verdict::decide_support_case_verdict(&Case::default())
     };
-    as_json(&case, &is, language, refused.candidates(), refused.unused())
+    verdict_json(
+        &case,
+        &is,
+        language,
+        refused.candidates(),
+        refused.unused_search_terms(),
+    )
 }
 
-fn code(is: &Triage) -> ExitCode {
+fn exit_code_for_verdict(is: &SupportCaseVerdict) -> ExitCode {
     if is.cause == Some(Cause::GlobalKey) {
         return ExitCode::Finding;
     }
@@ -321,7 +347,7 @@ fn code(is: &Triage) -> ExitCode {
     }
 }
 
-fn write_new(file: &Path, text: &str) -> Result<(), Failure> {
+fn write_new_file(file: &Path, text: &str) -> Result<(), Failure> {
     let failed = |why| {
         format!(
             "{} was not written: {why}. Choose a new file name in a folder that you can \
@@ -329,7 +355,7 @@ fn write_new(file: &Path, text: &str) -> Result<(), Failure> {
             file.display()
         )
     };
-    export::write_new(file, text).map_err(|why| Failure::not_known(failed(why)))
+    export::write_new_private_file(file, text).map_err(|why| Failure::not_known(failed(why)))
 }
 
 #[cfg(test)]
@@ -339,8 +365,8 @@ mod tests {
     #[test]
     fn no_promise_is_no_all_is_well() {
         let of = |verdict, confidence| {
-            let is = verdict::judge(&Case::default());
-            code(&Triage {
+            let is = verdict::decide_support_case_verdict(&Case::default());
+            exit_code_for_verdict(&SupportCaseVerdict {
                 verdict,
                 confidence,
                 ..is

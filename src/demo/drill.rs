@@ -3,13 +3,13 @@
 
 use std::path::{Path, PathBuf};
 
-use super::program;
+use super::current_program_command;
 use crate::cli::out::{ExitCode, Failure, Out};
 use console::drill::debrief;
 use console::model::Model;
-use console::world::lesson::{Lesson, Offer, Practice};
-use demo::incident::{self, Incident, StuckRecord};
-use demo::world::World;
+use console::world::lesson::{DrillListEntry, PracticeDrillCatalogue, PracticeDrillGuide};
+use demo::incident::{self, Incident, IncidentAffectedPayment};
+use demo::world::DemoEnvironment;
 use engine::clock;
 use payments::ids::RecordId;
 use payments::money::Money;
@@ -17,27 +17,27 @@ use payments::money::Money;
 mod lessons;
 
 /// Returns the list of drills, and the lesson for `drilled` if the console is started as a drill.
-pub fn practice(drilled: Option<&Incident>) -> Practice {
-    let offer = |incident: &&Incident| Offer {
+pub fn build_drill_catalogue(drilled: Option<&Incident>) -> PracticeDrillCatalogue {
+    let offer = |incident: &&Incident| DrillListEntry {
         name: incident.name.into(),
         sentence: incident.sentence.into(),
     };
-    Practice {
-        drills: incident::ALL.iter().map(offer).collect(),
-        program: program(),
-        lesson: drilled.map(lesson),
+    PracticeDrillCatalogue {
+        drills: incident::ALL_INCIDENTS.iter().map(offer).collect(),
+        program: current_program_command(),
+        lesson: drilled.map(lesson_for_incident),
     }
 }
 
 /// Returns the list of drills for a console that is not running one.
-pub fn offered() -> Practice {
-    practice(None)
+pub fn available_drills() -> PracticeDrillCatalogue {
+    build_drill_catalogue(None)
 }
 
-fn lesson(incident: &Incident) -> Lesson {
+fn lesson_for_incident(incident: &Incident) -> PracticeDrillGuide {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
-    let lessons::Plan { job, caught_by } = lessons::find(incident.name);
-    Lesson {
+    let lessons::DrillDefinition { job, caught_by } = lessons::find_drill_definition(incident.name);
+    PracticeDrillGuide {
         name: incident.name.to_owned(),
         sentence: incident.sentence.to_owned(),
         job,
@@ -50,7 +50,7 @@ fn lesson(incident: &Incident) -> Lesson {
 
 /// Checks that the debrief's file does not exist, before the demo starts. Nothing is ever
 /// overwritten.
-pub fn can_debrief(file: Option<&Path>) -> Result<(), Failure> {
+pub fn check_debrief_file_is_new(file: Option<&Path>) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
     if file.symlink_metadata().is_ok() {
         let name = file.display();
@@ -58,65 +58,74 @@ pub fn can_debrief(file: Option<&Path>) -> Result<(), Failure> {
             "--debrief: {name} already exists and will not be overwritten. Choose another \
              name."
         );
-        return Err(Failure::finding(why));
+        return Err(Failure::problem_or_refusal(why));
     }
     Ok(())
 }
 
 /// Returns the debrief of a finished drill, including the provider's actual charges. `None` if it
 /// was not a drill.
-pub fn after(model: &Model, world: &World) -> Option<String> {
-    let mut page = debrief::page(
+pub fn build_debrief(model: &Model, world: &DemoEnvironment) -> Option<String> {
+    let mut page = debrief::debrief_page(
         model.drill.as_ref()?,
         &model.world,
         model.delete_presses,
         clock::now(),
     )?;
-    if let Some(story) = world.reported() {
+    if let Some(story) = world.incident_records_if_ready() {
         let truth = |record| {
-            truth(
+            describe_actual_outcome(
                 record,
-                stands(model, record),
-                world.provider().charges_for_order(&record.order),
+                record_state_after_drill(model, record),
+                world
+                    .provider_control()
+                    .count_succeeded_or_open_charges(&record.order),
             )
         };
-        page.list(
+        page.add_list(
             "What really happened at the provider",
             &story.records.iter().map(truth).collect::<Vec<_>>(),
         );
     }
-    Some(page.markdown())
+    Some(page.to_markdown())
 }
 
-/// The state of one of the incident's records when the drill ended.
+/// Whether an idempotency record of the simulated incident was still stuck when the training drill ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stands {
+enum RecordStateAfterDrill {
     Stuck,
     NotAnyMore,
     NeverWas,
     NotKnown,
 }
 
-fn stands(model: &Model, record: &StuckRecord) -> Stands {
-    let Some(left) = console::drill::stuck(&model.world) else {
-        return Stands::NotKnown;
+fn record_state_after_drill(
+    model: &Model,
+    record: &IncidentAffectedPayment,
+) -> RecordStateAfterDrill {
+    let Some(left) = console::drill::stuck_records(&model.world) else {
+        return RecordStateAfterDrill::NotKnown;
     };
     let id = RecordId::new(&record.scope, &record.key);
     if left.iter().any(|seen| seen.id == id) {
-        Stands::Stuck
+        RecordStateAfterDrill::Stuck
     } else if model
         .drill
         .as_ref()
         .is_some_and(|drill| drill.met.contains(&id))
     {
-        Stands::NotAnyMore
+        RecordStateAfterDrill::NotAnyMore
     } else {
-        Stands::NeverWas
+        RecordStateAfterDrill::NeverWas
     }
 }
 
-fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
-    let StuckRecord {
+fn describe_actual_outcome(
+    record: &IncidentAffectedPayment,
+    stands: RecordStateAfterDrill,
+    charges: usize,
+) -> String {
+    let IncidentAffectedPayment {
         scope,
         key,
         amount,
@@ -124,10 +133,10 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
         ..
     } = record;
     let now = match stands {
-        Stands::Stuck => "still stuck",
-        Stands::NotAnyMore => "no longer stuck",
-        Stands::NeverWas => "never stuck",
-        Stands::NotKnown => "NOT KNOWN whether the record is still stuck",
+        RecordStateAfterDrill::Stuck => "still stuck",
+        RecordStateAfterDrill::NotAnyMore => "no longer stuck",
+        RecordStateAfterDrill::NeverWas => "never stuck",
+        RecordStateAfterDrill::NotKnown => "NOT KNOWN whether the record is still stuck",
     };
     let count = match charges {
         0 => "no successful charge".to_owned(),
@@ -143,19 +152,19 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
 }
 
 /// Prints the debrief, and writes it to the file if one was given.
-pub fn print(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> ExitCode {
-    out.block(text);
+pub fn print_debrief(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> ExitCode {
+    out.print_lines(text);
     let Some(file) = file else {
-        out.line("To save the debrief next time, add --debrief FILE.");
+        out.print_line("To save the debrief next time, add --debrief FILE.");
         return ExitCode::Ok;
     };
-    match crate::shell::export::write_new(file, text) {
+    match crate::shell::export::write_new_private_file(file, text) {
         Ok(()) => {
-            out.line(&format!("The debrief was written to {}.", file.display()));
+            out.print_line(&format!("The debrief was written to {}.", file.display()));
             ExitCode::Ok
         }
         Err(error) => {
-            out.error(&format!(
+            out.print_error(&format!(
                 "--debrief: {} cannot be written: {error}",
                 file.display()
             ));
@@ -167,17 +176,20 @@ pub fn print(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> ExitCode 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use console::world::lesson::Job;
+    use console::world::lesson::DrillGoal;
 
     #[test]
     fn every_incident_is_a_lesson_and_on_the_list() {
-        let practice = practice(incident::ALL.first().copied());
-        assert_eq!(practice.drills.len(), incident::ALL.len());
-        assert_eq!(practice.lesson.unwrap().name, incident::ALL[0].name);
-        for incident in incident::ALL {
-            let lesson = lesson(incident);
+        let practice = build_drill_catalogue(incident::ALL_INCIDENTS.first().copied());
+        assert_eq!(practice.drills.len(), incident::ALL_INCIDENTS.len());
+        assert_eq!(
+            practice.lesson.unwrap().name,
+            incident::ALL_INCIDENTS[0].name
+        );
+        for incident in incident::ALL_INCIDENTS {
+            let lesson = lesson_for_incident(incident);
             assert!(
-                lesson.job == Job::Understand || !lesson.should_do.is_empty(),
+                lesson.job == DrillGoal::Understand || !lesson.should_do.is_empty(),
                 "{}",
                 incident.name
             );
@@ -186,20 +198,20 @@ mod tests {
 
     #[test]
     fn charges_are_counted_and_what_is_not_known_is_never_called_done() {
-        let record = StuckRecord {
+        let record = IncidentAffectedPayment {
             scope: "shop".into(),
             key: "k1".into(),
             order: "ord_1".into(),
             amount: 1_250,
             currency: "EUR",
-            truth: demo::incident::Truth::Charged,
+            truth: demo::incident::ActualChargeOutcome::Charged,
         };
-        let message = truth(&record, Stands::Stuck, 1);
+        let message = describe_actual_outcome(&record, RecordStateAfterDrill::Stuck, 1);
         assert_eq!(
             message,
             "shop/k1 EUR 12.50: 1 charge that succeeded or may still succeed; still stuck"
         );
-        let message = truth(&record, Stands::NotKnown, 2);
+        let message = describe_actual_outcome(&record, RecordStateAfterDrill::NotKnown, 2);
         assert!(
             message.contains("2 charges")
                 && message.contains("NOT KNOWN whether the record is still stuck"),
@@ -213,14 +225,17 @@ mod tests {
         let file = folder.path().join("debrief.md");
         let (mut message, mut complained) = (Vec::new(), Vec::new());
         let mut out = Out::new(&mut message, &mut complained);
-        assert!(can_debrief(Some(&file)).is_ok());
-        assert_eq!(print("# Debrief\n", Some(&file), &mut out), ExitCode::Ok);
+        assert!(check_debrief_file_is_new(Some(&file)).is_ok());
         assert_eq!(
-            can_debrief(Some(&file)).unwrap_err().code,
+            print_debrief("# Debrief\n", Some(&file), &mut out),
+            ExitCode::Ok
+        );
+        assert_eq!(
+            check_debrief_file_is_new(Some(&file)).unwrap_err().code,
             ExitCode::Finding
         );
         assert_eq!(
-            print("# Another\n", Some(&file), &mut out),
+            print_debrief("# Another\n", Some(&file), &mut out),
             ExitCode::NotKnown
         );
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "# Debrief\n");

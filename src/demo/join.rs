@@ -4,39 +4,47 @@
 use std::io::IsTerminal as _;
 use std::path::Path;
 
-use super::Seat;
-use crate::cli::args::Common;
-use crate::cli::console::{can_record, recording_file};
+use super::DemoConsoleSettings;
+use crate::cli::args::CommonArgs;
+use crate::cli::console::{check_recording_possible, create_recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure};
 use config::settings;
-use console::world::SecondOperator;
-use demo::world::JoinInfo;
+use console::world::DemoApproverConsole;
+use demo::world::ApproverConnectionDetails;
 use payments::ids::Operator;
-use pgconnect::{Address, Variable};
+use pgconnect::{EnvVarReader, PgConnectionSettings};
 use store::options::StoreOptions;
 
 /// The approver's default name.
-const SECOND: &str = "second";
+const DEFAULT_APPROVER_NAME: &str = "second";
 
 /// Joins the demo in that directory. Reads no configuration, and no database address except the
 /// demo's own.
-pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> CommandResult {
-    let nobody = |why: String| Failure::finding(format!("Cannot join the demo: {why}."));
-    let info = JoinInfo::find(directory).map_err(|why| nobody(why.to_string()))?;
-    let look = settings::look(&common.overrides(), None, variable)?;
+pub async fn run(
+    directory: &Path,
+    common: &CommonArgs,
+    variable: EnvVarReader<'_>,
+) -> CommandResult {
+    let nobody = |why: String| Failure::problem_or_refusal(format!("Cannot join the demo: {why}."));
+    let info = ApproverConnectionDetails::read_from_directory(directory)
+        .map_err(|why| nobody(why.to_string()))?;
+    let look = settings::resolve_theme_and_charset(&common.config_overrides(), None, variable)?;
     let record = common.record.as_deref();
-    can_record(record)?;
-    let operator = second(&info.first, variable);
+    check_recording_possible(record)?;
+    let operator = choose_approver_name(&info.first, variable);
     let greeting =
         format!("You are {operator}, the approver. The demo ends when its first console quits.");
-    let seat = Seat {
+    let seat = DemoConsoleSettings {
         operator,
         look,
         poll: common.poll,
-        practice: super::practice(None),
+        practice: super::build_drill_catalogue(None),
     };
-    let store = StoreOptions::at(Address::read(Some(&info.database), &|_| None)?);
-    let console = seat.console(store, info.provider, info.keys, SecondOperator::Here)?;
+    let store = StoreOptions::from_address(PgConnectionSettings::parse_with_environment(
+        Some(&info.database),
+        &|_| None,
+    )?);
+    let console = seat.build_console(store, info.provider, info.keys, DemoApproverConsole::Here)?;
     // Connect before taking over the terminal, so that a demo that has ended gives a plain error.
     let connected = console.observer.store().connect().await;
     connected.map_err(|why| {
@@ -50,8 +58,8 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
             "The approver's console needs a terminal.",
         ));
     }
-    let recording = recording_file(record)?;
-    let opened = Box::pin(crate::shell::open::open(
+    let recording = create_recording_file(record)?;
+    let opened = Box::pin(crate::shell::open::run_consoles(
         vec![console],
         Some(greeting),
         recording,
@@ -63,14 +71,14 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
 
 /// Returns a name that differs from the first operator's, because nobody may approve their own
 /// plan.
-fn second(first: &str, variable: Variable<'_>) -> Operator {
+fn choose_approver_name(first: &str, variable: EnvVarReader<'_>) -> Operator {
     let same = |name: &String| name.trim().eq_ignore_ascii_case(first.trim());
-    let asked = variable(settings::OPERATOR).map(|name| name.trim().to_owned());
+    let asked = variable(settings::OPERATOR_VARIABLE).map(|name| name.trim().to_owned());
     let name = asked
         .filter(|name| !name.is_empty() && !same(name))
-        .unwrap_or_else(|| SECOND.to_owned());
+        .unwrap_or_else(|| DEFAULT_APPROVER_NAME.to_owned());
     Operator::new(if same(&name) {
-        format!("{SECOND}-person")
+        format!("{DEFAULT_APPROVER_NAME}-person")
     } else {
         name
     })
@@ -83,17 +91,17 @@ mod tests {
     #[test]
     fn the_second_person_is_never_the_first() {
         let of = |first: &str, asked: Option<&str>| {
-            second(first, &|name| {
-                (name == settings::OPERATOR)
+            choose_approver_name(first, &|name| {
+                (name == settings::OPERATOR_VARIABLE)
                     .then(|| asked.map(str::to_owned))
                     .flatten()
             })
             .to_string()
         };
         assert_eq!(of("dana", Some("lee")), "lee");
-        assert_eq!(of("dana", Some(" DANA ")), SECOND);
-        assert_eq!(of("dana", Some(" ")), SECOND);
-        assert_eq!(of("dana", None), SECOND);
+        assert_eq!(of("dana", Some(" DANA ")), DEFAULT_APPROVER_NAME);
+        assert_eq!(of("dana", Some(" ")), DEFAULT_APPROVER_NAME);
+        assert_eq!(of("dana", None), DEFAULT_APPROVER_NAME);
         assert_eq!(of("Second", None), "second-person");
     }
 }

@@ -7,13 +7,15 @@ use crate::cli::args::LabCommand;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use demo::LabError;
 use demo::cluster::{Cluster, ClusterOptions, SynchronousCommit};
-use demo::verify::{ALL, Ended, Row, TestServer, Which};
+use demo::verify::{
+    ALL_SCENARIOS, ComparisonDatabases, ComparisonScenario, NaiveOrCorrectService, ScenarioResult,
+};
 
 mod table;
 
-/// The number of runs with each outcome.
+/// The number of scenario runs of `unstuck lab verify` that went as expected, differed, or could not be made.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct JobReport {
+struct ScenarioOutcomeCounts {
     as_expected: usize,
     differ: usize,
     not_run: usize,
@@ -23,54 +25,64 @@ struct JobReport {
 pub async fn run(command: &LabCommand, out: &mut Out<'_>) -> CommandResult {
     let LabCommand::Verify { json } = *command;
     if !json {
-        out.block(table::ABOUT);
-        out.line("");
+        out.print_lines(table::INTRODUCTION_TEXT);
+        out.print_line("");
     }
-    Ok(measure(json, out).await.map_err(Failure::no_answer)?.code())
+    Ok(run_all_scenarios(json, out)
+        .await
+        .map_err(Failure::result_undetermined)?
+        .exit_code())
 }
 
-async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError> {
+async fn run_all_scenarios(
+    as_json: bool,
+    out: &mut Out<'_>,
+) -> Result<ScenarioOutcomeCounts, LabError> {
     let options = ClusterOptions {
         synchronous_commit: SynchronousCommit::On,
         ..ClusterOptions::from_env()
     };
     let cluster = Cluster::start(options).await?;
-    let bench = TestServer::open(&cluster).await?;
+    let bench = ComparisonDatabases::create_databases(&cluster).await?;
     if !as_json {
-        out.line(&format!("Running on {}.", cluster.source()));
-        out.line("It uses temporary databases and removes them. No other database is touched.");
-        out.line("");
-        say(&table::head(), out);
+        out.print_line(&format!("Running on {}.", cluster.server_source()));
+        out.print_line(
+            "It uses temporary databases and removes them. No other database is touched.",
+        );
+        out.print_line("");
+        print_each_line(&table::header_lines(), out);
     }
-    let mut tally = JobReport::default();
+    let mut tally = ScenarioOutcomeCounts::default();
     let mut rows = Vec::new();
-    for row in ALL {
-        let naive = bench.run(row, Which::Naive).await;
-        let correct = bench.run(row, Which::Correct).await;
-        tally.count(&naive);
-        tally.count(&correct);
+    for row in ALL_SCENARIOS {
+        let naive = bench.run_scenario(row, NaiveOrCorrectService::Naive).await;
+        let correct = bench
+            .run_scenario(row, NaiveOrCorrectService::Correct)
+            .await;
+        tally.add_run(&naive);
+        tally.add_run(&correct);
         if tally.not_run > 0 {
             // A scenario that could not run is only reported. If the server is gone, stop, or every
             // other scenario would wait for it.
-            bench.reach().await?;
+            bench.check_connection().await?;
         }
         if as_json {
-            rows.push(json(row, &naive, &correct));
+            rows.push(scenario_json(row, &naive, &correct));
         } else {
-            say(&table::row(row, &naive, &correct), out);
+            print_each_line(&table::scenario_lines(row, &naive, &correct), out);
         }
     }
     if as_json {
         let (as_expected, differ, not_run) = (tally.as_expected, tally.differ, tally.not_run);
-        let server = cluster.source().to_string();
-        out.json(
+        let server = cluster.server_source().to_string();
+        out.print_json(
             &json!({"server": server, "rows": rows, "as_expected": as_expected, "differ": differ, "not_run": not_run}),
         );
     } else {
-        out.line(&tally.sentence());
+        out.print_line(&tally.summary_sentence());
     }
     // The results are complete, and our own server is removed anyway.
-    if let Err(error) = bench.close().await {
+    if let Err(error) = bench.remove_databases().await {
         tracing::debug!(%error, "the databases of lab verify were not removed");
     }
     tokio::task::spawn_blocking(move || drop(cluster))
@@ -79,24 +91,25 @@ async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError
     Ok(tally)
 }
 
-fn say(lines: &[String], out: &mut Out<'_>) {
+fn print_each_line(lines: &[String], out: &mut Out<'_>) {
     for line in lines {
-        out.line(line);
+        out.print_line(line);
     }
 }
 
-impl JobReport {
-    fn count(&mut self, ended: &Ended) {
+impl ScenarioOutcomeCounts {
+    fn add_run(&mut self, ended: &ScenarioResult) {
         match ended {
-            Ended::NotInTable => {}
-            Ended::AsExpected(_) => self.as_expected += 1,
-            Ended::Differs(_) => self.differ += 1,
-            Ended::NotRun(_) => self.not_run += 1,
+            ScenarioResult::NotInTable => {}
+            ScenarioResult::AsExpected(_) => self.as_expected += 1,
+            ScenarioResult::Differs(_) => self.differ += 1,
+            ScenarioResult::NotRun(_) => self.not_run += 1,
         }
     }
 
-    /// A difference is certain, so it takes precedence over a run that could not be made.
-    fn code(self) -> ExitCode {
+    /// Returns the exit code of all runs. A result that differs from the expected one is certain, so it takes
+    /// precedence over a run that could not be made.
+    fn exit_code(self) -> ExitCode {
         match self {
             Self { differ: 1.., .. } => ExitCode::Finding,
             Self { not_run: 1.., .. } => ExitCode::NotKnown,
@@ -104,7 +117,7 @@ impl JobReport {
         }
     }
 
-    fn sentence(self) -> String {
+    fn summary_sentence(self) -> String {
         let Self {
             as_expected,
             differ,
@@ -126,44 +139,58 @@ impl JobReport {
     }
 }
 
-fn json(row: &Row, naive: &Ended, correct: &Ended) -> Value {
-    json!({"row": row.name, "what": row.what, "naive": cell(row, Which::Naive, naive), "correct": cell(row, Which::Correct, correct)})
+fn scenario_json(
+    row: &ComparisonScenario,
+    naive: &ScenarioResult,
+    correct: &ScenarioResult,
+) -> Value {
+    json!({"row": row.name, "what": row.what, "naive": service_result_json(row, NaiveOrCorrectService::Naive, naive), "correct": service_result_json(row, NaiveOrCorrectService::Correct, correct)})
 }
 
-/// Returns one cell as JSON, or null if the scenario does not apply to that service.
-fn cell(row: &Row, which: Which, ended: &Ended) -> Value {
-    let expected = row.side(which).map(|side| side.expected);
+/// Returns one service's result for a scenario as JSON, or null if the scenario does not apply to that service.
+fn service_result_json(
+    row: &ComparisonScenario,
+    which: NaiveOrCorrectService,
+    ended: &ScenarioResult,
+) -> Value {
+    let expected = row
+        .expected_results_for_service(which)
+        .map(|side| side.expected);
     match ended {
-        Ended::NotInTable => Value::Null,
-        Ended::AsExpected(seen) => {
+        ScenarioResult::NotInTable => Value::Null,
+        ScenarioResult::AsExpected(seen) => {
             json!({"ended": "as_expected", "expected": expected, "seen": seen.0})
         }
-        Ended::Differs(seen) => json!({"ended": "differs", "expected": expected, "seen": seen.0}),
-        Ended::NotRun(why) => json!({"ended": "not_run", "expected": expected, "why": why}),
+        ScenarioResult::Differs(seen) => {
+            json!({"ended": "differs", "expected": expected, "seen": seen.0})
+        }
+        ScenarioResult::NotRun(why) => {
+            json!({"ended": "not_run", "expected": expected, "why": why})
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use demo::verify::Observations;
+    use demo::verify::ScenarioObservations;
 
     #[test]
     fn the_exit_code_says_what_is_certain_first() {
-        let code = |ended: &[Ended]| {
-            let mut tally = JobReport::default();
+        let code = |ended: &[ScenarioResult]| {
+            let mut tally = ScenarioOutcomeCounts::default();
             for one in ended {
-                tally.count(one);
+                tally.add_run(one);
             }
-            (tally.code().number(), tally.sentence())
+            (tally.exit_code().number(), tally.summary_sentence())
         };
         let (fine, other) = (
-            Ended::AsExpected(Observations(vec![])),
-            Ended::Differs(Observations(vec![])),
+            ScenarioResult::AsExpected(ScenarioObservations(vec![])),
+            ScenarioResult::Differs(ScenarioObservations(vec![])),
         );
-        let not_run = Ended::NotRun("no server".to_owned());
+        let not_run = ScenarioResult::NotRun("no server".to_owned());
         assert_eq!(
-            code(&[Ended::NotInTable, fine.clone()]),
+            code(&[ScenarioResult::NotInTable, fine.clone()]),
             (0, "1 runs, all as expected.".to_owned())
         );
         assert_eq!(code(&[fine.clone(), not_run.clone()]).0, 3);

@@ -8,40 +8,40 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 
 #[cfg(debug_assertions)]
-use super::fault::Fault;
-use super::group::{GroupRun, StopSignal};
+use super::fault::InjectedPanic;
+use super::group::{BulkPaymentTaskRunner, StopSignal};
 use super::{export, refund_sheet, report};
-use console::effect::{Effect, GroupTask, Run, TicketWish};
-use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
+use console::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
+use console::msg::{ActionResult, Msg, PlanDialogResponse, SupportScreenResponse};
 use engine::account::Account;
 use engine::clock;
 pub use engine::executor::EvidenceStorage;
-use engine::poller::StoreSlot;
-use engine::report::{Subject, gather};
+use engine::poller::ConnectedStoreReceiver;
+use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
-use monitor::snapshot::{Attention, Snapshot};
+use monitor::snapshot::{OperatorAttention, Snapshot};
 use payments::policy::Context;
 use payments::query::Window;
 use triage::search_term::SearchTerm;
 
-pub(super) const CRASHED: &str =
+pub(super) const TASK_CRASHED_MESSAGE: &str =
     "A background task crashed. For details, see the log file (--log FILE).";
 
-/// Runs the effects of one console.
+/// Runs the side effects that one console requests, such as database reads and provider calls, as background tasks.
 pub struct EffectRunner {
     worker: Worker,
     nudge: Arc<Notify>,
     msgs: mpsc::Sender<Msg>,
     /// The tasks that write something. Quitting waits for these, but not for reads.
     writes: JoinSet<()>,
-    /// Stops the newest task for a group of payments.
+    /// The signal that stops the newest background task that works on a group of payments.
     stop: StopSignal,
 }
 
 impl EffectRunner {
     pub fn new(
-        store: StoreSlot,
+        store: ConnectedStoreReceiver,
         providers: Vec<Arc<Account>>,
         context: Context,
         nudge: Arc<Notify>,
@@ -56,46 +56,59 @@ impl EffectRunner {
         }
     }
 
-    /// Starts an effect. Quitting, redrawing and copying are left to the terminal loop.
-    pub fn start(&mut self, effect: Effect, keeping: EvidenceStorage) {
+    /// Starts a side effect that the console has requested. Quitting, redrawing and copying are left to the terminal
+    /// loop.
+    pub fn start_effect(&mut self, effect: Effect, keeping: EvidenceStorage) {
         while self.writes.try_join_next().is_some() {}
         let worker = self.worker.clone();
         match effect {
             Effect::PollNow => self.nudge.notify_one(),
             Effect::Open(id) => self.spawn_read(async move {
-                let facts = worker.record_facts(&id).await;
+                let facts = worker.read_record_with_history(&id).await;
                 Msg::RecordFacts(id, facts)
             }),
             Effect::Find(text) => self.spawn_read(async move {
-                let found = worker.find(&SearchTerm::Id(text.clone())).await;
+                let found = worker.search_records(&SearchTerm::Id(text.clone())).await;
                 Msg::Found(text, found)
             }),
             Effect::Prepare(run, id) => self.spawn_read(async move {
-                Msg::Guard(run, GuardMsg::Prepared(worker.record_facts(&id).await))
+                Msg::Guard(
+                    run,
+                    PlanDialogResponse::Prepared(worker.read_record_with_history(&id).await),
+                )
             }),
             Effect::Check(run, id) => self.spawn_read(async move {
-                Msg::Guard(run, GuardMsg::Checked(worker.record_facts(&id).await))
+                Msg::Guard(
+                    run,
+                    PlanDialogResponse::Checked(worker.read_record_with_history(&id).await),
+                )
             }),
             Effect::Act(run, armed) => {
-                self.spawn_write(
-                    async move { acted(run, Box::pin(worker.act(*armed, keeping)).await) },
-                );
+                self.spawn_write(async move {
+                    action_result_to_console_msg(
+                        run,
+                        Box::pin(worker.execute_change(*armed, keeping)).await,
+                    )
+                });
             }
             Effect::ApprovalAction(run, action) => {
                 self.spawn_write(async move {
-                    acted(run, Box::pin(worker.act_on_approval(*action)).await)
+                    action_result_to_console_msg(
+                        run,
+                        Box::pin(worker.execute_approval_action(*action)).await,
+                    )
                 });
             }
-            Effect::Group(_, GroupTask::Stop) => self.stop.raise(),
-            Effect::Group(run, task) => self.start_group(run, task, keeping),
+            Effect::Group(_, BulkPaymentTask::Stop) => self.stop.request_stop(),
+            Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
             Effect::Report(range, snapshot) => self.spawn_read(async move {
-                Msg::Exported(Box::pin(write_report(&worker, range, &snapshot)).await)
+                Msg::Exported(Box::pin(write_incident_report(&worker, range, &snapshot)).await)
             }),
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
-                let entry = worker.read_back(intent).await;
+                let entry = worker.read_logged_outcome(intent).await;
                 Msg::Guard(
                     run,
-                    GuardMsg::ReadBack(entry.map(|entry| entry.map(Box::new))),
+                    PlanDialogResponse::ReadBack(entry.map(|entry| entry.map(Box::new))),
                 )
             }),
             Effect::Refused(event) => self.spawn_write(async move {
@@ -107,7 +120,7 @@ impl EffectRunner {
                 })
             }),
             Effect::Acknowledge(acknowledgement) => self.spawn_write(async move {
-                Msg::Notice(match worker.acknowledge(*acknowledgement).await {
+                Msg::Notice(match worker.acknowledge_mismatch(*acknowledgement).await {
                     Outcome::Done { .. } => {
                         "Your acknowledgement was written to the audit log.".to_owned()
                     }
@@ -117,24 +130,33 @@ impl EffectRunner {
                     Outcome::Unknown { why, .. } => format!("{why} See the audit log in tab 8."),
                 })
             }),
-            Effect::Ticket(request) => self.spawn_read(read_for_ticket(worker, request)),
+            Effect::Ticket(request) => {
+                self.spawn_read(handle_support_screen_request(worker, request));
+            }
             Effect::Export(files) => {
-                self.spawn_write(async move { Msg::Notice(export::write(files).await) });
+                self.spawn_write(
+                    async move { Msg::Notice(export::write_export_files(files).await) },
+                );
             }
             Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
         }
     }
 
-    fn start_group(&mut self, run: Run, task: GroupTask, storage: EvidenceStorage) {
-        std::mem::take(&mut self.stop).raise();
-        let changes = matches!(task, GroupTask::Apply(_) | GroupTask::Decide(_));
-        let group = GroupRun {
+    fn start_bulk_payment_task(
+        &mut self,
+        run: DialogRunNumber,
+        task: BulkPaymentTask,
+        storage: EvidenceStorage,
+    ) {
+        std::mem::take(&mut self.stop).request_stop();
+        let changes = matches!(task, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_));
+        let group = BulkPaymentTaskRunner {
             run,
             stop: self.stop.clone(),
             storage,
             msgs: self.msgs.clone(),
         };
-        let work = group.carry_out(self.worker.clone(), task);
+        let work = group.run_task_catching_panic(self.worker.clone(), task);
         if changes {
             self.spawn_write(work);
         } else {
@@ -142,64 +164,70 @@ impl EffectRunner {
         }
     }
 
-    /// Tells the store how closely it is watched, and polls at once when the operator returns to it.
-    pub fn watch(&self, attention: Attention) {
+    /// Tells the store how closely the operator is watching this database, and polls at once when the operator returns
+    /// to it.
+    pub fn set_operator_attention(&self, attention: OperatorAttention) {
         let store = self.worker.store();
-        let has_changed = store.is_ok_and(|store| store.set_attention(attention) != attention);
-        if has_changed && attention == Attention::Close {
+        let has_changed =
+            store.is_ok_and(|store| store.set_user_attention_level(attention) != attention);
+        if has_changed && attention == OperatorAttention::Close {
             self.nudge.notify_one();
         }
     }
 
     /// Panics if a test has asked for it.
     #[cfg(debug_assertions)]
-    pub fn fault(&mut self) {
-        match Fault::asked() {
+    pub fn panic_if_requested(&mut self) {
+        match InjectedPanic::from_environment() {
             None => {}
-            Some(fault @ Fault::Ui) => drop(fault.strike()),
-            Some(fault @ Fault::Task) => {
-                self.spawn_read(async move { Msg::Notice(fault.strike()) });
+            Some(fault @ InjectedPanic::Ui) => drop(fault.trigger_panic()),
+            Some(fault @ InjectedPanic::Task) => {
+                self.spawn_read(async move { Msg::Notice(fault.trigger_panic()) });
             }
         }
     }
 
     /// Waits for the writes that are still running, so that the outcome of every action is known.
-    pub async fn finish(mut self) {
-        self.stop.raise();
+    pub async fn wait_for_pending_writes(mut self) {
+        self.stop.request_stop();
         while self.writes.join_next().await.is_some() {}
     }
 
     fn spawn_read(&self, task: impl Future<Output = Msg> + Send + 'static) {
-        tokio::spawn(deliver(task, self.msgs.clone()));
+        tokio::spawn(run_task_and_send_message(task, self.msgs.clone()));
     }
 
     fn spawn_write(&mut self, task: impl Future<Output = Msg> + Send + 'static) {
-        self.writes.spawn(deliver(task, self.msgs.clone()));
+        self.writes
+            .spawn(run_task_and_send_message(task, self.msgs.clone()));
     }
 }
 
 /// Runs a task and sends its message to the console, or a notice if the task panics.
-async fn deliver(task: impl Future<Output = Msg> + Send + 'static, msgs: mpsc::Sender<Msg>) {
+async fn run_task_and_send_message(
+    task: impl Future<Output = Msg> + Send + 'static,
+    msgs: mpsc::Sender<Msg>,
+) {
     let msg = tokio::spawn(task).await;
-    let msg = msg.unwrap_or_else(|_| Msg::Notice(CRASHED.to_owned()));
+    let msg = msg.unwrap_or_else(|_| Msg::Notice(TASK_CRASHED_MESSAGE.to_owned()));
     // This fails only when the console has ended.
     let _ = msgs.send(msg).await;
 }
 
-fn acted(run: Run, report: ActionReport) -> Msg {
-    let acted = Acted {
+fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> Msg {
+    let acted = ActionResult {
         outcome: report.outcome,
         evidence: report.evidence,
         after: report.after,
     };
-    Msg::Guard(run, GuardMsg::Acted(Box::new(acted)))
+    Msg::Guard(run, PlanDialogResponse::Acted(Box::new(acted)))
 }
 
-async fn write_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> String {
+async fn write_incident_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> String {
     let gathered = async {
-        gather(
+        gather_incident_report(
             &worker.session().await?,
-            Subject::IncidentIn(range),
+            IncidentReportScope::IncidentIn(range),
             snapshot,
         )
         .await
@@ -207,41 +235,50 @@ async fn write_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> St
     match Box::pin(gathered).await {
         Ok(made) => format!(
             "{} {}",
-            report::sentence(&made),
-            export::write(report::files(&made)).await
+            report::incident_status_sentence(&made),
+            export::write_export_files(report::incident_report_files(&made)).await
         ),
         Err(error) => format!("The report was not written: {error}."),
     }
 }
 
-async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
+async fn handle_support_screen_request(worker: Worker, request: SupportScreenRequest) -> Msg {
     match request {
-        TicketWish::Find(search_number, term) => Msg::Ticket(TicketMsg::Found(
-            search_number,
-            worker.find_with_providers(&term).await,
-        )),
-        TicketWish::Case(id) => {
-            let case = worker.case(&id).await;
-            Msg::Ticket(TicketMsg::Case(id, case))
+        SupportScreenRequest::Find(search_number, term) => {
+            Msg::Ticket(SupportScreenResponse::Found(
+                search_number,
+                worker.search_records_and_providers(&term).await,
+            ))
         }
-        TicketWish::LookUp(id) => {
-            let result = Box::pin(worker.look_up_case(&id)).await;
-            Msg::Ticket(TicketMsg::LookedUp(id, result))
+        SupportScreenRequest::Case(id) => {
+            let case = worker.read_support_case(&id).await;
+            Msg::Ticket(SupportScreenResponse::Case(id, case))
         }
-        TicketWish::Customer(id) => {
+        SupportScreenRequest::LookUp(id) => {
+            let result = Box::pin(worker.look_up_order_payments(&id)).await;
+            Msg::Ticket(SupportScreenResponse::LookedUp(id, result))
+        }
+        SupportScreenRequest::Customer(id) => {
             let payments = Box::pin(worker.payments_of_customer(&id)).await;
-            Msg::Ticket(TicketMsg::Customer(id, payments))
+            Msg::Ticket(SupportScreenResponse::Customer(id, payments))
         }
-        TicketWish::Others(cause, since) => Msg::Ticket(TicketMsg::Others(
+        SupportScreenRequest::Others(cause, since) => Msg::Ticket(SupportScreenResponse::Others(
             cause,
             since,
-            worker.others(cause, since).await,
+            worker.find_affected_customers(cause, since).await,
         )),
-        TicketWish::Refunds(cause, since, asked) => Msg::Exported(
+        SupportScreenRequest::Refunds(cause, since, asked) => Msg::Exported(
             match Box::pin(worker.find_refunds(cause, since, &asked)).await {
                 Ok((found, reach)) => {
-                    let written = export::write(refund_sheet::files(&found, clock::now())).await;
-                    format!("{} {written}", refund_sheet::sentence(&found, &reach))
+                    let written = export::write_export_files(refund_sheet::refund_export_files(
+                        &found,
+                        clock::now(),
+                    ))
+                    .await;
+                    format!(
+                        "{} {written}",
+                        refund_sheet::refund_summary_sentence(&found, &reach)
+                    )
                 }
                 Err(error) => format!("The list of refunds was not written: {error}."),
             },

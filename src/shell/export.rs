@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 
 use console::effect::ExportFile;
 
-/// The ending of the one export in which customers are not masked.
-pub const MAILING_LIST: &str = "-customers.csv";
+/// The file name suffix of the mailing list, which is the only export in which customers are not masked.
+pub const MAILING_LIST_SUFFIX: &str = "-customers.csv";
 
 /// The number of suffixes to try when a file name is taken.
-const TRIES: u32 = 100;
+const MAX_FILE_NAME_ATTEMPTS: u32 = 100;
 
-/// Writes all files, and returns a message that says where they are or what failed.
-pub async fn write(files: Vec<ExportFile>) -> String {
+/// Writes the export files to the current directory, and returns a message that says where they are or what failed.
+pub async fn write_export_files(files: Vec<ExportFile>) -> String {
     let folder = match std::env::current_dir() {
         Ok(folder) => folder,
         Err(why) => {
@@ -23,7 +23,7 @@ pub async fn write(files: Vec<ExportFile>) -> String {
         }
     };
     // A slow disk must not delay the console's other tasks.
-    match tokio::task::spawn_blocking(move || write_into(&folder, &files)).await {
+    match tokio::task::spawn_blocking(move || write_files_to_folder(&folder, &files)).await {
         Ok(message) => message,
         Err(_) => "The export crashed, so its result is NOT KNOWN. For details, see the log file \
          (--log FILE)."
@@ -32,22 +32,24 @@ pub async fn write(files: Vec<ExportFile>) -> String {
 }
 
 /// Writes the files into a directory, and stops at the first that fails.
-pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
+pub fn write_files_to_folder(folder: &Path, files: &[ExportFile]) -> String {
     let mut written = Vec::new();
     for file in files {
-        match write_one(folder, file) {
+        match write_under_unused_name(folder, file) {
             Ok(path) => written.push(path),
             Err(why) => {
                 let before = if written.is_empty() {
                     "Nothing was written".to_owned()
                 } else {
-                    message(folder, &written)
+                    written_files_message(folder, &written)
                 };
                 return format!("{before}; {} cannot be written: {why}.", file.name);
             }
         }
     }
-    let has_addresses = files.iter().any(|file| file.name.ends_with(MAILING_LIST));
+    let has_addresses = files
+        .iter()
+        .any(|file| file.name.ends_with(MAILING_LIST_SUFFIX));
     let except = if has_addresses {
         " except in the CSV"
     } else {
@@ -55,11 +57,11 @@ pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
     };
     format!(
         "{}. Only you can read it, and customers' details are masked{except}.",
-        message(folder, &written)
+        written_files_message(folder, &written)
     )
 }
 
-fn message(folder: &Path, written: &[PathBuf]) -> String {
+fn written_files_message(folder: &Path, written: &[PathBuf]) -> String {
     let names: Vec<String> = written
         .iter()
         .filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned()))
@@ -68,7 +70,7 @@ fn message(folder: &Path, written: &[PathBuf]) -> String {
 }
 
 /// Creates a file atomically, readable only by its owner. It fails if the file exists.
-pub fn write_new(path: &Path, text: &str) -> io::Result<()> {
+pub fn write_new_private_file(path: &Path, text: &str) -> io::Result<()> {
     let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
     new.as_file_mut().write_all(text.as_bytes())?;
     new.as_file().sync_all()?;
@@ -76,26 +78,26 @@ pub fn write_new(path: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
+fn write_under_unused_name(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
     let name = Path::new(&file.name);
     if name.file_name() != Some(name.as_os_str()) {
         return Err(io::Error::other("its name contains a directory"));
     }
     let (stem, ending) = file.name.rsplit_once('.').unwrap_or((&file.name, "txt"));
-    for nth in 1..=TRIES {
+    for nth in 1..=MAX_FILE_NAME_ATTEMPTS {
         let name = if nth == 1 {
             file.name.clone()
         } else {
             format!("{stem}-{nth}.{ending}")
         };
         let path = folder.join(name);
-        match write_new(&path, &file.text) {
+        match write_new_private_file(&path, &file.text) {
             Ok(()) => return Ok(path),
             Err(why) if why.kind() == io::ErrorKind::AlreadyExists => {}
             Err(why) => return Err(why),
         }
     }
     Err(io::Error::other(format!(
-        "{TRIES} files of that name already exist"
+        "{MAX_FILE_NAME_ATTEMPTS} files of that name already exist"
     )))
 }

@@ -1,21 +1,22 @@
 //! Deliberate panics for the tests that check what a crash leaves behind. Debug builds only.
 
-/// Set to `ui` or `task`, this variable makes the next ctrl-l panic there.
-const ASKED: &str = "UNSTUCK_PANIC";
+/// The environment variable that makes the next Ctrl-l panic: in the thread that draws if it is set to `ui`, or in a
+/// background task if it is set to `task`.
+const PANIC_REQUEST_VARIABLE: &str = "UNSTUCK_PANIC";
 
 /// The place in which a test wants a panic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fault {
-    /// In the thread that draws.
+pub enum InjectedPanic {
+    /// The panic happens in the thread that draws the screen.
     Ui,
-    /// In a background task.
+    /// The panic happens in a background task.
     Task,
 }
 
-impl Fault {
+impl InjectedPanic {
     /// Reads the requested panic from the environment.
-    pub fn asked() -> Option<Self> {
-        match std::env::var(ASKED).ok()?.as_str() {
+    pub fn from_environment() -> Option<Self> {
+        match std::env::var(PANIC_REQUEST_VARIABLE).ok()?.as_str() {
             "ui" => Some(Self::Ui),
             "task" => Some(Self::Task),
             _ => None,
@@ -23,7 +24,7 @@ impl Fault {
     }
 
     #[expect(clippy::panic, reason = "this is what it is for")]
-    pub fn strike(self) -> String {
-        panic!("{ASKED} asked for a panic ({self:?})")
+    pub fn trigger_panic(self) -> String {
+        panic!("{PANIC_REQUEST_VARIABLE} asked for a panic ({self:?})")
     }
 }

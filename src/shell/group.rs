@@ -5,169 +5,203 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::mpsc;
 
-use console::effect::{GroupTask, Run};
-use console::msg::{GroupMsg, GuardMsg, LookUpReport, Msg};
+use console::effect::{BulkPaymentTask, DialogRunNumber};
+use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
 use engine::clock;
 use engine::executor::EvidenceStorage;
-use engine::group::{Applying, Approving, Planning};
-use engine::session::{Session, is_unanswered};
+use engine::group::{ApplyPlanJob, ApprovalJob, PlanningJob};
+use engine::session::{Session, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
-use guard::saved_plan::{Confirmed, PlanId, Progress, Review, Ruling, SavedPlan};
+use guard::saved_plan::{
+    ApprovalReview, ApprovalReviewDecision, ConfirmedPlan, PlanId, Progress, SavedPlan,
+};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 
 /// The number of payments that are planned between two updates of the progress bar.
-const PLANNED_AT_ONCE: usize = 100;
+const PLANNING_BATCH_SIZE: usize = 100;
 
-/// The same for a look-up without a plan, which stops when a whole batch gets no response.
-const LOOKED_UP_AT_ONCE: usize = 50;
+/// The number of payments that are looked up at the provider between two updates of the progress bar when no resume
+/// plan is made. The run stops when a whole batch gets no response.
+const LOOKUP_BATCH_SIZE: usize = 50;
 
 /// Asks a running task to end after its current batch.
 #[derive(Debug, Clone, Default)]
 pub struct StopSignal(Arc<AtomicBool>);
 
 impl StopSignal {
-    pub fn raise(&self) {
+    pub fn request_stop(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    fn is_raised(&self) -> bool {
+    fn is_stop_requested(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
 
-pub struct GroupRun {
-    pub run: Run,
+pub struct BulkPaymentTaskRunner {
+    pub run: DialogRunNumber,
     pub stop: StopSignal,
     pub storage: EvidenceStorage,
     pub msgs: mpsc::Sender<Msg>,
 }
 
-impl GroupRun {
+impl BulkPaymentTaskRunner {
     /// Runs a task and returns its last message, even if the task panics.
-    pub async fn carry_out(self, worker: Worker, task: GroupTask) -> Msg {
+    pub async fn run_task_catching_panic(self, worker: Worker, task: BulkPaymentTask) -> Msg {
         let run = self.run;
         let work = tokio::spawn(as_action(async move {
-            Box::pin(self.work(&worker, task)).await
+            Box::pin(self.dispatch_task(&worker, task)).await
         }));
         let last = match work.await {
             Ok(Ok(last)) => last,
-            Ok(Err(error)) => GroupMsg::Failed(format!("The database could not be read: {error}.")),
-            Err(_) => GroupMsg::Failed(super::act::CRASHED.to_owned()),
+            Ok(Err(error)) => {
+                BulkTaskResponse::Failed(format!("The database could not be read: {error}."))
+            }
+            Err(_) => BulkTaskResponse::Failed(super::act::TASK_CRASHED_MESSAGE.to_owned()),
         };
-        Msg::Guard(run, GuardMsg::Group(last))
+        Msg::Guard(run, PlanDialogResponse::Group(last))
     }
 
-    async fn work(&self, worker: &Worker, task: GroupTask) -> Result<GroupMsg, StoreError> {
+    async fn dispatch_task(
+        &self,
+        worker: &Worker,
+        task: BulkPaymentTask,
+    ) -> Result<BulkTaskResponse, StoreError> {
         let session = worker.session().await?;
         match task {
-            GroupTask::LookUp(ids) => Ok(self.look_up(&session, &ids).await),
-            GroupTask::Plan(ids) => Ok(self.plan(&session, &ids).await),
-            GroupTask::Review(plan) => review(&session, &plan).await,
-            GroupTask::Apply(plan) => self.apply(&session, &plan).await,
-            GroupTask::Decide(ruling) => Ok(self.decide(&session, &ruling).await),
-            GroupTask::Stop => Ok(GroupMsg::Ended),
+            BulkPaymentTask::LookUp(ids) => Ok(self.look_up_payments(&session, &ids).await),
+            BulkPaymentTask::Plan(ids) => Ok(self.plan_resumes(&session, &ids).await),
+            BulkPaymentTask::Review(plan) => load_approval_requests(&session, &plan).await,
+            BulkPaymentTask::Apply(plan) => self.apply_plan(&session, &plan).await,
+            BulkPaymentTask::Decide(ruling) => {
+                Ok(self.decide_approval_requests(&session, &ruling).await)
+            }
+            BulkPaymentTask::Stop => Ok(BulkTaskResponse::Ended),
         }
     }
 
-    /// Makes the look-ups of a plan, and reports their results instead of the plan.
-    async fn look_up(&self, session: &Session, ids: &[RecordId]) -> GroupMsg {
+    /// Looks up the payments at the provider as planning a resume does, and reports the results instead of a plan.
+    async fn look_up_payments(&self, session: &Session, ids: &[RecordId]) -> BulkTaskResponse {
         let mut planning =
-            Planning::new(session, ids, self.storage).in_batches_of(LOOKED_UP_AT_ONCE);
+            PlanningJob::new(session, ids, self.storage).with_batch_size(LOOKUP_BATCH_SIZE);
         let mut progress = Progress::start(ids.len());
-        while !self.stop.is_raised() {
+        while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
                 break;
             };
             progress.advance(batch.len(), elapsed());
-            let is_provider_down = batch.iter().all(|(_, answer)| is_unanswered(answer));
+            let is_provider_down = batch
+                .iter()
+                .all(|(_, answer)| is_provider_unreachable(answer));
             let reports = batch
                 .into_iter()
-                .map(|(id, answer)| LookUpReport {
+                .map(|(id, answer)| PaymentLookUpResult {
                     id,
                     result: answer.map_err(|why| why.to_string()),
                 })
                 .collect();
-            self.report(GroupMsg::LookedUp(progress, reports)).await;
+            self.send_to_console(BulkTaskResponse::LookedUp(progress, reports))
+                .await;
             if is_provider_down {
                 let why = "The provider did not answer. Look up again when it has recovered.";
-                return GroupMsg::Failed(why.to_owned());
+                return BulkTaskResponse::Failed(why.to_owned());
             }
         }
-        GroupMsg::Ended
+        BulkTaskResponse::Ended
     }
 
-    async fn plan(&self, session: &Session, ids: &[RecordId]) -> GroupMsg {
+    async fn plan_resumes(&self, session: &Session, ids: &[RecordId]) -> BulkTaskResponse {
         // The run reads each charge again, so the plan may rest on saved evidence.
-        let mut planning =
-            Planning::new(session, ids, EvidenceStorage::Memory).in_batches_of(PLANNED_AT_ONCE);
+        let mut planning = PlanningJob::new(session, ids, EvidenceStorage::Memory)
+            .with_batch_size(PLANNING_BATCH_SIZE);
         let mut progress = Progress::start(ids.len());
-        while !self.stop.is_raised() {
+        while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
-                let (proposals, gaps) = planning.finish();
-                let plan =
-                    SavedPlan::new(session.origin(), &proposals, &session.context, clock::now());
-                return GroupMsg::Planned(Box::new(plan), gaps);
+                let (proposals, gaps) = planning.into_proposals();
+                let plan = SavedPlan::new(
+                    session.plan_origin(),
+                    &proposals,
+                    &session.context,
+                    clock::now(),
+                );
+                return BulkTaskResponse::Planned(Box::new(plan), gaps);
             };
             progress.advance(batch.len(), elapsed());
-            self.report(GroupMsg::Batch(progress, Vec::new())).await;
+            self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
+                .await;
         }
-        GroupMsg::Ended
+        BulkTaskResponse::Ended
     }
 
-    async fn apply(&self, session: &Session, plan: &Confirmed) -> Result<GroupMsg, StoreError> {
-        let applying = Applying::start(session, plan).await?;
-        let mut applying = applying.watched_by(|count| self.show_sent(count));
+    async fn apply_plan(
+        &self,
+        session: &Session,
+        plan: &ConfirmedPlan,
+    ) -> Result<BulkTaskResponse, StoreError> {
+        let applying = ApplyPlanJob::start(session, plan).await?;
+        let mut applying =
+            applying.with_progress_callback(|count| self.report_sent_step_count(count));
         let mut progress = Progress::start(plan.steps().len());
         loop {
-            if self.stop.is_raised() {
+            if self.stop.is_stop_requested() {
                 applying.halt("You stopped the run.");
             }
             let elapsed = clock::stopwatch();
             let Some(results) = Box::pin(applying.next_batch()).await else {
-                return Ok(GroupMsg::Ended);
+                return Ok(BulkTaskResponse::Ended);
             };
             progress.advance(results.len(), elapsed());
-            self.report(GroupMsg::Batch(progress, results)).await;
+            self.send_to_console(BulkTaskResponse::Batch(progress, results))
+                .await;
         }
     }
 
-    async fn decide(&self, session: &Session, ruling: &Ruling) -> GroupMsg {
-        let mut approving =
-            Approving::new(session, ruling).watched_by(|count| self.show_sent(count));
+    async fn decide_approval_requests(
+        &self,
+        session: &Session,
+        ruling: &ApprovalReviewDecision,
+    ) -> BulkTaskResponse {
+        let mut approving = ApprovalJob::new(session, ruling)
+            .with_progress_callback(|count| self.report_sent_step_count(count));
         let mut progress = Progress::start(ruling.requests().len());
-        while !self.stop.is_raised() {
+        while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(results) = Box::pin(approving.next_batch()).await else {
                 break;
             };
             progress.advance(results.len(), elapsed());
-            self.report(GroupMsg::Batch(progress, results)).await;
+            self.send_to_console(BulkTaskResponse::Batch(progress, results))
+                .await;
         }
-        GroupMsg::Ended
+        BulkTaskResponse::Ended
     }
 
-    /// The batch's own message follows, so one that does not fit into the channel may be dropped.
-    fn show_sent(&self, count: usize) {
-        let msg = GuardMsg::Group(GroupMsg::Sent(count));
+    /// Sends the console an interim count of the recovery steps that were sent. The batch's own message follows, so
+    /// this one may be dropped if the channel is full.
+    fn report_sent_step_count(&self, count: usize) {
+        let msg = PlanDialogResponse::Group(BulkTaskResponse::Sent(count));
         drop(self.msgs.try_send(Msg::Guard(self.run, msg)));
     }
 
-    async fn report(&self, msg: GroupMsg) {
-        let msg = Msg::Guard(self.run, GuardMsg::Group(msg));
+    async fn send_to_console(&self, msg: BulkTaskResponse) {
+        let msg = Msg::Guard(self.run, PlanDialogResponse::Group(msg));
         if self.msgs.send(msg).await.is_err() {
             // The console has ended, so nobody could stop the run.
-            self.stop.raise();
+            self.stop.request_stop();
         }
     }
 }
 
-async fn review(session: &Session, plan: &PlanId) -> Result<GroupMsg, StoreError> {
-    let requests = session.store.requests_of_plan(plan).await?;
-    Ok(Review::new(requests).map_or_else(
-        |refused| GroupMsg::Failed(refused.to_string()),
-        GroupMsg::Requests,
+async fn load_approval_requests(
+    session: &Session,
+    plan: &PlanId,
+) -> Result<BulkTaskResponse, StoreError> {
+    let requests = session.store.approval_requests_for_plan(plan).await?;
+    Ok(ApprovalReview::new(requests).map_or_else(
+        |refused| BulkTaskResponse::Failed(refused.to_string()),
+        BulkTaskResponse::Requests,
     ))
 }

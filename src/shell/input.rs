@@ -6,13 +6,13 @@ use std::time::Duration;
 use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use tokio::sync::mpsc;
 
-use console::keys::key::{Chord, Held, Key};
+use console::keys::key::{Chord, Key, KeyModifier};
 use console::msg::Msg;
 
 /// The meaning of one terminal event.
 #[derive(Debug)]
-pub enum Input {
-    /// A message for the model.
+pub enum TerminalInput {
+    /// The event becomes a message for the console's model.
     Msg(Box<Msg>),
     /// Ctrl-z: in raw mode it is a key, not a signal.
     Suspend,
@@ -21,12 +21,14 @@ pub enum Input {
 
 /// Reads terminal events until the terminal closes. It uses its own thread, because a read from a
 /// closed terminal never returns.
-pub fn listen() -> mpsc::Receiver<Input> {
+pub fn spawn_input_reader() -> mpsc::Receiver<TerminalInput> {
     let (sender, receiver) = mpsc::channel(1);
     std::thread::spawn(move || {
         while !sender.is_closed() {
             if event::poll(Duration::from_secs(2)).ok()? {
-                sender.blocking_send(translate(event::read().ok()?)).ok()?;
+                sender
+                    .blocking_send(translate_terminal_event(event::read().ok()?))
+                    .ok()?;
             }
         }
         Some(())
@@ -34,41 +36,41 @@ pub fn listen() -> mpsc::Receiver<Input> {
     receiver
 }
 
-pub fn translate(event: Event) -> Input {
+pub fn translate_terminal_event(event: Event) -> TerminalInput {
     match event {
-        Event::Key(key) => pressed(key),
-        Event::Paste(text) => Input::Msg(Box::new(Msg::Paste(text))),
-        Event::FocusGained => Input::Msg(Box::new(Msg::Focus)),
-        Event::Resize(columns, rows) => Input::Msg(Box::new(Msg::Resized(columns, rows))),
-        Event::FocusLost | Event::Mouse(_) => Input::Nothing,
+        Event::Key(key) => translate_key_event(key),
+        Event::Paste(text) => TerminalInput::Msg(Box::new(Msg::Paste(text))),
+        Event::FocusGained => TerminalInput::Msg(Box::new(Msg::Focus)),
+        Event::Resize(columns, rows) => TerminalInput::Msg(Box::new(Msg::Resized(columns, rows))),
+        Event::FocusLost | Event::Mouse(_) => TerminalInput::Nothing,
     }
 }
 
-fn pressed(event: KeyEvent) -> Input {
-    let Some(key) = key(event.code) else {
-        return Input::Nothing;
+fn translate_key_event(event: KeyEvent) -> TerminalInput {
+    let Some(key) = translate_key_code(event.code) else {
+        return TerminalInput::Nothing;
     };
     match event.kind {
         KeyEventKind::Press => {}
-        KeyEventKind::Repeat if is_movement(key) => {}
-        KeyEventKind::Repeat | KeyEventKind::Release => return Input::Nothing,
+        KeyEventKind::Repeat if is_movement_key(key) => {}
+        KeyEventKind::Repeat | KeyEventKind::Release => return TerminalInput::Nothing,
     }
     let held = if event.modifiers.intersects(
         KeyModifiers::ALT | KeyModifiers::META | KeyModifiers::SUPER | KeyModifiers::HYPER,
     ) {
-        Held::Alt
+        KeyModifier::Alt
     } else if event.modifiers.contains(KeyModifiers::CONTROL) {
-        Held::Ctrl
+        KeyModifier::Ctrl
     } else {
-        Held::Nothing
+        KeyModifier::Nothing
     };
-    if held == Held::Ctrl && key == Key::Char('z') {
-        return Input::Suspend;
+    if held == KeyModifier::Ctrl && key == Key::Char('z') {
+        return TerminalInput::Suspend;
     }
-    Input::Msg(Box::new(Msg::Key(Chord { key, held })))
+    TerminalInput::Msg(Box::new(Msg::Key(Chord { key, held })))
 }
 
-fn key(code: KeyCode) -> Option<Key> {
+fn translate_key_code(code: KeyCode) -> Option<Key> {
     let key = match code {
         KeyCode::Char(c) => Key::Char(c),
         KeyCode::Enter => Key::Enter,
@@ -101,7 +103,7 @@ fn key(code: KeyCode) -> Option<Key> {
     Some(key)
 }
 
-fn is_movement(key: Key) -> bool {
+fn is_movement_key(key: Key) -> bool {
     matches!(
         key,
         Key::Up | Key::Down | Key::PageUp | Key::PageDown | Key::Char('j' | 'k')

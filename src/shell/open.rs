@@ -9,21 +9,21 @@ use tokio::sync::mpsc;
 use super::act::EffectRunner;
 use super::poll;
 use super::recording::RecordingFile;
-use super::run::Session;
+use super::run::ConsoleEventLoop;
 use super::terminal::Screen;
-use console::fleet::Fleet;
-use console::world::team::Seat;
-use console::{Model, Msg, Setup};
+use console::fleet::MultiDatabaseConsole;
+use console::world::team::ConsoleUserRole;
+use console::{ConsoleSettings, Model, Msg};
 use engine::account::Account;
 use engine::observer::Observer;
 
 /// The number of messages of one database that may be queued. A full queue blocks the sending task,
 /// never the event loop.
-const ANSWERS: usize = 256;
+const MESSAGE_QUEUE_CAPACITY: usize = 256;
 
 /// The settings and connections of one database's console.
 pub struct Console {
-    pub setup: Setup,
+    pub setup: ConsoleSettings,
     pub observer: Observer,
     pub providers: Vec<Arc<Account>>,
 }
@@ -32,13 +32,13 @@ pub struct Console {
 /// terminal cannot be used; an unreachable database is shown on the screen.
 ///
 /// The first console shows `greeting` on its first frame, and is recorded to `file`.
-pub async fn open(
+pub async fn run_consoles(
     consoles: Vec<Console>,
     mut greeting: Option<String>,
     mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
-    let screen = Screen::enter()?;
-    let fleet = Fleet::new(
+    let screen = Screen::take_over_terminal()?;
+    let fleet = MultiDatabaseConsole::new(
         consoles
             .iter()
             .map(|console| Model::new(console.setup.clone()))
@@ -54,23 +54,24 @@ pub async fn open(
         },
     ) in consoles.into_iter().enumerate()
     {
-        let (msgs, mut answers) = mpsc::channel(ANSWERS);
-        recording = recording.or_else(|| Some(file.take()?.begin(&setup, msgs.clone())));
-        observer.store().set_attention(
+        let (msgs, mut answers) = mpsc::channel(MESSAGE_QUEUE_CAPACITY);
+        recording = recording.or_else(|| Some(file.take()?.start_recording(&setup, msgs.clone())));
+        observer.store().set_user_attention_level(
             fleet
                 .consoles
                 .get(place)
                 .map(|model| model.world.attention)
                 .unwrap_or_default(),
         );
-        let observer = observer.with_screen_details();
+        let observer = observer.with_order_names_and_abandoned();
         // Support asks about one customer, and in a drill the learner makes the look-ups.
-        let observer = if setup.team.seat == Seat::OnCall && setup.practice.lesson.is_none() {
-            observer.with_survey(providers.clone(), setup.context.clone())
-        } else {
-            observer
-        };
-        let polling = poll::start(observer, setup.poll_every, msgs.clone());
+        let observer =
+            if setup.team.seat == ConsoleUserRole::OnCall && setup.practice.lesson.is_none() {
+                observer.with_background_look_ups(providers.clone(), setup.context.clone())
+            } else {
+                observer
+            };
+        let polling = poll::start_polling(observer, setup.poll_every, msgs.clone());
         runners.push(EffectRunner::new(
             polling.store,
             providers,
@@ -91,7 +92,7 @@ pub async fn open(
                 .boxed(),
         );
     }
-    Session {
+    ConsoleEventLoop {
         fleet,
         screen,
         runners,

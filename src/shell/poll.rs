@@ -4,25 +4,25 @@ use tokio::sync::mpsc;
 
 use console::Msg;
 use engine::observer::Observer;
-pub use engine::poller::Polling;
+pub use engine::poller::PollerHandle;
 use engine::poller::{self, PollerEvent};
 use payments::time::Seconds;
 
-const RESTARTED: &str =
+const POLLING_RESTARTED_MESSAGE: &str =
     "Polling crashed and was restarted. For details, see the log file (--log FILE).";
 
 /// Polls a database until the returned handle is dropped.
-pub fn start(observer: Observer, every: Seconds, msgs: mpsc::Sender<Msg>) -> Polling {
+pub fn start_polling(observer: Observer, every: Seconds, msgs: mpsc::Sender<Msg>) -> PollerHandle {
     let (events, mut received) = mpsc::channel(1);
     tokio::spawn(async move {
         while let Some(event) = received.recv().await {
             let msg = match event {
                 PollerEvent::Connected(facts) => Msg::Connected(facts),
-                PollerEvent::Restarted => Msg::Notice(RESTARTED.to_owned()),
+                PollerEvent::Restarted => Msg::Notice(POLLING_RESTARTED_MESSAGE.to_owned()),
             };
             // This fails only when the console has ended.
             let _ = msgs.send(msg).await;
         }
     });
-    poller::start(observer, every, events)
+    poller::start_polling(observer, every, events)
 }

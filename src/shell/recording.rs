@@ -11,25 +11,25 @@ mod transcript;
 mod writer;
 
 pub use transcript::Transcript;
-pub use writer::{CannotRecord, RecordingFile, RecordingWriter};
+pub use writer::{RecordingFile, RecordingStartError, RecordingWriter};
 
-/// The largest file that is read into memory.
-pub const LARGEST: u64 = 256 * 1024 * 1024;
+/// The size in bytes of the largest recording file that is read into memory.
+pub const MAX_RECORDING_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The contents of a recording.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct ConsoleRecording {
-    /// Columns and rows at the start.
+    /// The terminal's columns and rows at the start of the recording.
     pub size: (u16, u16),
     /// The events, each with its time since the start.
-    pub pieces: Vec<(Duration, Piece)>,
+    pub pieces: Vec<(Duration, RecordingEvent)>,
     /// The number of the first line that could not be parsed.
     pub broken_at: Option<usize>,
 }
 
 /// One event of a recording.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Piece {
+pub enum RecordingEvent {
     /// The terminal was sent this text.
     Output(String),
     /// The terminal was resized to this many columns and rows.
@@ -37,15 +37,15 @@ pub enum Piece {
 }
 
 /// Returns the header line of a recording.
-pub fn header((width, height): (u16, u16)) -> String {
+pub fn asciicast_header_line((width, height): (u16, u16)) -> String {
     let env = json!({ "TERM": "xterm-256color", "SHELL": "/bin/bash" });
     json!({ "version": 2, "width": width, "height": height, "title": "unstuck", "idle_time_limit": 3.0, "env": env })
         .to_string()
 }
 
-impl Piece {
+impl RecordingEvent {
     /// Formats this event as a line of the file.
-    pub fn line(&self, at: Duration) -> String {
+    pub fn to_asciicast_line(&self, at: Duration) -> String {
         let (kind, data) = match self {
             Self::Output(text) => ("o", text.clone()),
             Self::Resized(columns, rows) => ("r", format!("{columns}x{rows}")),
@@ -57,7 +57,7 @@ impl Piece {
         )
     }
 
-    fn read(line: &str) -> Option<(Duration, Option<Self>)> {
+    fn parse_asciicast_line(line: &str) -> Option<(Duration, Option<Self>)> {
         let (at, kind, data): (f64, String, String) = serde_json::from_str(line).ok()?;
         let at = Duration::try_from_secs_f64(at).ok()?;
         Some(match kind.as_str() {
@@ -76,9 +76,12 @@ impl Piece {
 }
 
 impl ConsoleRecording {
-    pub fn text(&self) -> String {
-        let lines = self.pieces.iter().map(|(at, piece)| piece.line(*at));
-        [header(self.size)]
+    pub fn to_asciicast(&self) -> String {
+        let lines = self
+            .pieces
+            .iter()
+            .map(|(at, piece)| piece.to_asciicast_line(*at));
+        [asciicast_header_line(self.size)]
             .into_iter()
             .chain(lines)
             .map(|line| line + "\n")
@@ -86,7 +89,7 @@ impl ConsoleRecording {
     }
 
     /// Parses a file up to its first damaged line. Returns `None` if it is not a recording.
-    pub fn read(text: &str) -> Option<Self> {
+    pub fn parse_asciicast(text: &str) -> Option<Self> {
         let mut lines = text.lines().enumerate();
         let header: Value = serde_json::from_str(lines.next()?.1).ok()?;
         let cells = |name: &str| {
@@ -103,7 +106,7 @@ impl ConsoleRecording {
             ..Self::default()
         };
         for (number, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
-            let Some((at, piece)) = Piece::read(line) else {
+            let Some((at, piece)) = RecordingEvent::parse_asciicast_line(line) else {
                 recording.broken_at = Some(number.saturating_add(1));
                 break;
             };
@@ -113,9 +116,9 @@ impl ConsoleRecording {
     }
 }
 
-/// The reason why a file cannot be played.
+/// The reason why a recording file cannot be played.
 #[derive(Debug, thiserror::Error)]
-pub enum CannotPlay {
+pub enum RecordingLoadError {
     /// The file is missing, or may not be read.
     #[error("{path} cannot be read: {why}")]
     Unreadable {
@@ -123,20 +126,20 @@ pub enum CannotPlay {
         /// The operating system's error.
         why: io::Error,
     },
-    /// A folder, a pipe, a device.
+    /// The path is not a regular file, but a folder, a pipe or a device, for example.
     #[error("{0} is not a regular file. To make a recording, run: unstuck --record FILE")]
     NoFile(PathBuf),
     /// The file is larger than 256 MB.
     #[error("{0} is larger than 256 MB. Play it with: asciinema play FILE")]
     TooLarge(PathBuf),
-    /// Another kind of file.
+    /// The file is not a recording.
     #[error(
         "{0} is not a recording (asciicast version 2). To make one, run: unstuck --record FILE"
     )]
     NotARecording(PathBuf),
 }
 
-/// A file that can be played.
+/// A playable recording file, which holds either terminal output or a version 1 transcript.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Recording {
     ConsoleRecording(ConsoleRecording),
@@ -144,24 +147,24 @@ pub enum Recording {
 }
 
 /// Reads a recording of any version from a file.
-pub fn load(path: &Path) -> Result<Recording, CannotPlay> {
-    let unreadable = |why: io::Error| CannotPlay::Unreadable {
+pub fn load_recording(path: &Path) -> Result<Recording, RecordingLoadError> {
+    let unreadable = |why: io::Error| RecordingLoadError::Unreadable {
         path: path.to_owned(),
         why,
     };
     // Check the type first, because opening a pipe would block.
     let facts = fs::metadata(path).map_err(unreadable)?;
     if !facts.is_file() {
-        return Err(CannotPlay::NoFile(path.to_owned()));
+        return Err(RecordingLoadError::NoFile(path.to_owned()));
     }
-    if facts.len() > LARGEST {
-        return Err(CannotPlay::TooLarge(path.to_owned()));
+    if facts.len() > MAX_RECORDING_BYTES {
+        return Err(RecordingLoadError::TooLarge(path.to_owned()));
     }
     let bytes = fs::read(path).map_err(unreadable)?;
     let text = String::from_utf8_lossy(&bytes);
     let text = text.trim_start_matches('\u{feff}');
-    ConsoleRecording::read(text)
+    ConsoleRecording::parse_asciicast(text)
         .map(Recording::ConsoleRecording)
-        .or_else(|| Transcript::read(text).map(Recording::Transcript))
-        .ok_or_else(|| CannotPlay::NotARecording(path.to_owned()))
+        .or_else(|| Transcript::parse_version_1(text).map(Recording::Transcript))
+        .ok_or_else(|| RecordingLoadError::NotARecording(path.to_owned()))
 }

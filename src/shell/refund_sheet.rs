@@ -1,76 +1,79 @@
 //! Writes the result of a search for refunds as files and as a summary.
 
 use console::effect::ExportFile;
-use console::sheet::{Sheet, cell};
-use engine::refunds::OtherCustomers;
+use console::sheet::{ExportSheet, cell_text_or_empty};
+use engine::refunds::AffectedCustomerSearch;
 use payments::time::Now;
-use triage::others::MOST_OTHERS;
-use triage::refunds::{LeftOut, Refund, Refunds};
+use triage::others::MAX_AFFECTED_PURCHASES;
+use triage::refunds::{RefundExclusionReason, RefundSheet, RefundSheetRow};
 
-pub fn sheet(found: &Refunds) -> Sheet {
-    let row = |row: &Refund| {
-        let Refund {
+pub fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
+    let row = |row: &RefundSheetRow| {
+        let RefundSheetRow {
             provider,
             order,
             back,
         } = row.clone();
-        let (amount, currency) = (back.money.amount(), back.money.currency.to_string());
+        let (amount, currency) = (back.money.format_amount(), back.money.currency.to_string());
         vec![
             provider.to_string(),
             back.charge.to_string(),
             amount,
             currency,
             row.idempotency_key(),
-            cell(order),
+            cell_text_or_empty(order),
             back.why,
         ]
     };
-    Sheet::new(
+    ExportSheet::new(
         "refunds",
         "provider,charge,amount,currency,idempotency_key,order,why",
         found.rows().map(row),
     )
 }
 
-/// Returns the sheet, and a second file with the uncertain orders if there are any.
-pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
-    let warnings = Sheet::new(
+/// Returns the file with the charges to refund, and a second file with the uncertain orders if there are any.
+pub fn refund_export_files(found: &RefundSheet, now: Now) -> Vec<ExportFile> {
+    let warnings = ExportSheet::new(
         "in-doubt",
         "order",
         found
-            .left_out(LeftOut::InDoubt)
+            .excluded_orders(RefundExclusionReason::InDoubt)
             .iter()
             .map(|order| vec![order.clone()]),
     );
     let warnings = warnings
-        .files(now)
+        .export_files(now)
         .into_iter()
         .take(warnings.rows.len().min(1));
-    sheet(found)
-        .files(now)
+    build_refund_export_table(found)
+        .export_files(now)
         .into_iter()
         .take(1)
         .chain(warnings)
         .collect()
 }
 
-pub fn sentence(found: &Refunds, covered: &OtherCustomers) -> String {
+pub fn refund_summary_sentence(found: &RefundSheet, covered: &AffectedCustomerSearch) -> String {
     let more = match covered {
-        OtherCustomers::Searched(others) if others.len() >= MOST_OTHERS => {
+        AffectedCustomerSearch::Searched(others) if others.len() >= MAX_AFFECTED_PURCHASES => {
             " The list of affected customers was cut off, so there may be more.".to_owned()
         }
-        OtherCustomers::Searched(_) => String::new(),
-        OtherCustomers::NotSearched(why) => format!(
+        AffectedCustomerSearch::Searched(_) => String::new(),
+        AffectedCustomerSearch::NotSearched(why) => format!(
             " Only this order was checked. Whether other orders are affected is NOT KNOWN: \
              {}.",
             why.trim_end_matches('.')
         ),
     };
-    let (count, warnings) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
+    let (count, warnings) = (
+        found.rows().len(),
+        found.excluded_orders(RefundExclusionReason::InDoubt).len(),
+    );
     let sum = if count == 0 {
         String::new()
     } else {
-        format!(", {}", found.sum())
+        format!(", {}", found.total_to_refund())
     };
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.{more}")

@@ -9,29 +9,29 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use tokio::time::Instant;
 
-use super::input::{self, Input};
-use super::recording::{ConsoleRecording, Piece};
-use super::signals::{self, Ending};
+use super::input::{self, TerminalInput};
+use super::recording::{ConsoleRecording, RecordingEvent};
+use super::signals::{self, TerminationSignals};
 use super::terminal::Screen;
 use console::keys::key::Chord;
 use console::keys::keymap::{self, AppCommand, Command, ReplayCommand, Scope};
 use console::msg::Msg;
 use console::ui::widgets::footer;
-use console::ui::{Canvas, Line, Look, Role};
+use console::ui::{Appearance, Canvas, Line, Role};
 
 /// The playback speeds.
-const SPEEDS: [u32; 5] = [1, 2, 5, 10, 30];
+const PLAYBACK_SPEEDS: [u32; 5] = [1, 2, 5, 10, 30];
 /// The interval between two frames during playback.
-const TICK: Duration = Duration::from_millis(50);
+const PLAYBACK_FRAME_INTERVAL: Duration = Duration::from_millis(50);
 /// The largest terminal size that a recording may have, in columns and rows.
-const LARGEST: (u16, u16) = (500, 200);
+const MAX_TERMINAL_SIZE: (u16, u16) = (500, 200);
 
 /// Plays a recording until the user quits. It fails only if the terminal does.
-pub async fn play(recording: ConsoleRecording, look: &Look) -> io::Result<()> {
-    let mut player = Player::new(recording);
-    let mut screen = Screen::enter()?;
-    let mut ending = Ending::listen()?;
-    let mut input = input::listen();
+pub async fn play(recording: ConsoleRecording, look: &Appearance) -> io::Result<()> {
+    let mut player = RecordingPlayer::new(recording);
+    let mut screen = Screen::take_over_terminal()?;
+    let mut ending = TerminationSignals::listen()?;
+    let mut input = input::spawn_input_reader();
     let mut seen = Instant::now();
     loop {
         screen.draw(|frame| player.view(frame, look))?;
@@ -39,23 +39,23 @@ pub async fn play(recording: ConsoleRecording, look: &Look) -> io::Result<()> {
             biased;
             () = ending.recv() => return Ok(()),
             event = input.recv() => match event {
-                Some(Input::Msg(msg)) => {
+                Some(TerminalInput::Msg(msg)) => {
                     if let Msg::Key(chord) = *msg
-                        && player.key(chord) == Playing::Left
+                        && player.handle_key(chord) == PlaybackState::Left
                     {
                         return Ok(());
                     }
                 }
-                Some(Input::Suspend) => {
-                    screen.pause(signals::stop_here)?;
+                Some(TerminalInput::Suspend) => {
+                    screen.release_terminal_during(signals::suspend_process)?;
                     // Time spent paused does not advance the recording.
                     seen = Instant::now();
                 }
-                Some(Input::Nothing) => {}
+                Some(TerminalInput::Nothing) => {}
                 // The terminal is gone.
                 None => return Ok(()),
             },
-            () = tokio::time::sleep(TICK), if player.playing == Playing::On => {}
+            () = tokio::time::sleep(PLAYBACK_FRAME_INTERVAL), if player.playing == PlaybackState::On => {}
         }
         let now = Instant::now();
         player.advance(now.saturating_duration_since(seen));
@@ -65,7 +65,7 @@ pub async fn play(recording: ConsoleRecording, look: &Look) -> io::Result<()> {
 
 /// The state of playback.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Playing {
+enum PlaybackState {
     On,
     Paused,
     Ended,
@@ -73,33 +73,33 @@ enum Playing {
 }
 
 /// A recording and the current position in it.
-struct Player {
+struct RecordingPlayer {
     recording: ConsoleRecording,
     screen: vt100::Parser,
     next: usize,
     at: Duration,
     speed: usize,
-    playing: Playing,
+    playing: PlaybackState,
 }
 
-impl Player {
+impl RecordingPlayer {
     fn new(recording: ConsoleRecording) -> Self {
-        let screen = terminal(recording.size);
+        let screen = new_virtual_terminal(recording.size);
         Self {
             recording,
             screen,
             next: 0,
             at: Duration::ZERO,
             speed: 0,
-            playing: Playing::On,
+            playing: PlaybackState::On,
         }
     }
 
     fn advance(&mut self, passed: Duration) {
-        if self.playing != Playing::On {
+        if self.playing != PlaybackState::On {
             return;
         }
-        let times = SPEEDS.get(self.speed).copied().unwrap_or(1);
+        let times = PLAYBACK_SPEEDS.get(self.speed).copied().unwrap_or(1);
         self.at = self.at.saturating_add(passed.saturating_mul(times));
         while self
             .recording
@@ -107,30 +107,31 @@ impl Player {
             .get(self.next)
             .is_some_and(|(at, _)| *at <= self.at)
         {
-            self.show_next();
+            self.apply_next_event();
         }
         if self.next >= self.recording.pieces.len() {
-            self.playing = Playing::Ended;
+            self.playing = PlaybackState::Ended;
         }
     }
 
     /// Applies the next event. Returns false at the end of the recording.
-    fn show_next(&mut self) -> bool {
+    fn apply_next_event(&mut self) -> bool {
         let Some((at, piece)) = self.recording.pieces.get(self.next) else {
             return false;
         };
         match piece {
-            Piece::Output(text) => self.screen.process(text.as_bytes()),
-            Piece::Resized(columns, rows) => self.screen = terminal((*columns, *rows)),
+            RecordingEvent::Output(text) => self.screen.process(text.as_bytes()),
+            RecordingEvent::Resized(columns, rows) => {
+                self.screen = new_virtual_terminal((*columns, *rows));
+            }
         }
         self.at = self.at.max(*at);
         self.next = self.next.saturating_add(1);
         true
     }
 
-    /// Returns the words on the screen without numbers, because ages and clocks change all the
-    /// time.
-    fn words(&self) -> String {
+    /// Returns the text on the screen without its digits, because ages and clocks change all the time.
+    fn screen_text_without_digits(&self) -> String {
         self.screen
             .screen()
             .contents()
@@ -139,28 +140,28 @@ impl Player {
             .collect()
     }
 
-    fn key(&mut self, chord: Chord) -> Playing {
-        match keymap::lookup(&[Scope::Replay], chord) {
-            Some(Command::App(AppCommand::Quit)) => self.playing = Playing::Left,
+    fn handle_key(&mut self, chord: Chord) -> PlaybackState {
+        match keymap::command_for_key(&[Scope::Replay], chord) {
+            Some(Command::App(AppCommand::Quit)) => self.playing = PlaybackState::Left,
             Some(Command::App(AppCommand::Pause)) => match self.playing {
-                Playing::On => self.playing = Playing::Paused,
-                Playing::Paused => self.playing = Playing::On,
-                Playing::Ended => self.restart(),
-                Playing::Left => {}
+                PlaybackState::On => self.playing = PlaybackState::Paused,
+                PlaybackState::Paused => self.playing = PlaybackState::On,
+                PlaybackState::Ended => self.restart(),
+                PlaybackState::Left => {}
             },
             Some(Command::Replay(ReplayCommand::Step)) => {
-                self.show_next();
-                self.playing = Playing::Paused;
+                self.apply_next_event();
+                self.playing = PlaybackState::Paused;
             }
             Some(Command::Replay(ReplayCommand::NextChange)) => {
-                let before = self.words();
-                while self.show_next() && self.words() == before {}
+                let before = self.screen_text_without_digits();
+                while self.apply_next_event() && self.screen_text_without_digits() == before {}
             }
             Some(Command::Replay(ReplayCommand::Faster)) => {
                 self.speed = self
                     .speed
                     .saturating_add(1)
-                    .min(SPEEDS.len().saturating_sub(1));
+                    .min(PLAYBACK_SPEEDS.len().saturating_sub(1));
             }
             Some(Command::Replay(ReplayCommand::Slower)) => {
                 self.speed = self.speed.saturating_sub(1);
@@ -180,12 +181,12 @@ impl Player {
     }
 
     fn restart(&mut self) {
-        self.screen = terminal(self.recording.size);
-        (self.next, self.at, self.playing) = (0, Duration::ZERO, Playing::On);
+        self.screen = new_virtual_terminal(self.recording.size);
+        (self.next, self.at, self.playing) = (0, Duration::ZERO, PlaybackState::On);
     }
 
     /// Draws the recorded screen, with the playback status below it or on its last row.
-    fn view(&self, frame: &mut Frame<'_>, look: &Look) {
+    fn view(&self, frame: &mut Frame<'_>, look: &Appearance) {
         let area = frame.area();
         let mut canvas = Canvas::new(frame.buffer_mut(), look);
         canvas.clear(area, Role::Normal);
@@ -198,7 +199,7 @@ impl Player {
                     .cell(y, x)
                     .filter(|cell| !cell.is_wide_continuation())
                 {
-                    canvas.recorded((x, y), cell);
+                    canvas.draw_terminal_recording_cell((x, y), cell);
                 }
             }
         }
@@ -208,40 +209,40 @@ impl Player {
             ..area
         };
         canvas.clear(last, Role::Normal);
-        let how = self.how((columns, rows), area);
+        let how = self.playback_status_line((columns, rows), area);
         let width = u16::try_from(how.width(canvas.charset())).unwrap_or(u16::MAX);
-        canvas.line(last, &how);
+        canvas.draw_line(last, &how);
         let rest = Rect {
             x: width.min(area.width),
             width: area.width.saturating_sub(width),
             ..last
         };
-        footer::draw(
+        footer::draw_key_hints(
             &mut canvas,
             rest,
-            &keymap::footer(&[Scope::Replay], |_| true),
+            &keymap::footer_hints(&[Scope::Replay], |_| true),
         );
     }
 
-    fn how(&self, recording: (u16, u16), window: Rect) -> Line {
+    fn playback_status_line(&self, recording: (u16, u16), window: Rect) -> Line {
         let length = self
             .recording
             .pieces
             .last()
             .map_or(Duration::ZERO, |(at, _)| *at);
         let clock = |at: Duration| format!("{}:{:02}", at.as_secs() / 60, at.as_secs() % 60);
-        let speed = SPEEDS.get(self.speed).copied().unwrap_or(1);
+        let speed = PLAYBACK_SPEEDS.get(self.speed).copied().unwrap_or(1);
         let state = match self.playing {
-            Playing::On | Playing::Left => format!("x{speed}"),
-            Playing::Paused => "PAUSED".to_owned(),
-            Playing::Ended => "END".to_owned(),
+            PlaybackState::On | PlaybackState::Left => format!("x{speed}"),
+            PlaybackState::Paused => "PAUSED".to_owned(),
+            PlaybackState::Ended => "END".to_owned(),
         };
         let line = Line::new(
             Role::BandReplay,
             format!(" REPLAY {} / {} {state} ", clock(self.at), clock(length)),
         );
         if recording.0 > window.width || recording.1 > window.height {
-            return line.and(
+            return line.append_styled(
                 Role::Caution,
                 format!(
                     " recorded at {}x{}: make the window larger ",
@@ -253,10 +254,14 @@ impl Player {
     }
 }
 
-fn terminal((columns, rows): (u16, u16)) -> vt100::Parser {
+fn new_virtual_terminal((columns, rows): (u16, u16)) -> vt100::Parser {
     let cells =
         |cells: u16, most: u16| NonZeroU16::new(cells.clamp(1, most)).unwrap_or(NonZeroU16::MIN);
-    vt100::Parser::new(cells(rows, LARGEST.1), cells(columns, LARGEST.0), 0)
+    vt100::Parser::new(
+        cells(rows, MAX_TERMINAL_SIZE.1),
+        cells(columns, MAX_TERMINAL_SIZE.0),
+        0,
+    )
 }
 
 #[cfg(test)]

@@ -5,18 +5,18 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::export::MAILING_LIST;
+use super::export::MAILING_LIST_SUFFIX;
 use console::effect::ExportFile;
-use console::sheet::{Sheet, cell, money_cells};
-use monitor::report::{Affected, Report, Work};
+use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use monitor::report::{AffectedPayment, IncidentReport, OperatorActionGroup};
 use payments::ids::{OrderId, RecordId};
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
-use payments::text::page::Page;
-use payments::time::{Instant, stamp};
+use payments::text::page::ExportDocument;
+use payments::time::{Instant, format_timestamp};
 
-/// The number of open payments that the Markdown lists. The JSON lists all.
-const LISTED: usize = 500;
+/// The maximum number of open payments that the Markdown incident report lists. The JSON report lists all.
+const MAX_PAYMENTS_IN_MARKDOWN: usize = 500;
 
 pub fn money_json(totals: &Totals) -> Value {
     let sums = totals.iter();
@@ -25,12 +25,12 @@ pub fn money_json(totals: &Totals) -> Value {
 }
 
 /// Says whether the incident is closed, and if not, what is open.
-pub fn sentence(report: &Report) -> String {
+pub fn incident_status_sentence(report: &IncidentReport) -> String {
     let all = report.payments.len();
     if !report.is_closed() {
         let counts = [
             (
-                report.open().count(),
+                report.open_payments().count(),
                 "payments that are open or not confirmed",
             ),
             (report.refunds.len(), "refunds still owed"),
@@ -50,14 +50,15 @@ pub fn sentence(report: &Report) -> String {
     }
 }
 
-/// Returns the report as the files that the console writes.
-pub fn files(report: &Report) -> Vec<ExportFile> {
+/// Returns the incident report as the files that the console writes.
+pub fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> {
     let name = format!("incident-{}", report.made_at.format("%Y%m%dT%H%M%SZ"));
     let texts = [
-        (".md", markdown(report)),
-        (".json", format!("{:#}\n", json(report))),
+        (".md", incident_report_markdown(report)),
+        (".json", format!("{:#}\n", incident_report_json(report))),
     ];
-    let mailing = (count_customers(report) > 0).then(|| (MAILING_LIST, mailing_list(report)));
+    let mailing = (count_customers(report) > 0)
+        .then(|| (MAILING_LIST_SUFFIX, affected_customers_csv(report)));
     let all = texts.into_iter().chain(mailing);
     all.map(|(ending, text)| ExportFile {
         name: format!("{name}{ending}"),
@@ -67,80 +68,92 @@ pub fn files(report: &Report) -> Vec<ExportFile> {
 }
 
 /// Returns a CSV row for each affected payment, sorted by customer.
-pub fn mailing_list(report: &Report) -> String {
-    let mut payments: Vec<&Affected> = report.payments.iter().collect();
-    payments.sort_by_key(|one| one.names.customer());
-    let row = |one: &Affected| {
-        let [amount, currency] = money_cells(one.record.money.clone());
+pub fn affected_customers_csv(report: &IncidentReport) -> String {
+    let mut payments: Vec<&AffectedPayment> = report.payments.iter().collect();
+    payments.sort_by_key(|one| one.names.customer_email_or_id());
+    let row = |one: &AffectedPayment| {
+        let [amount, currency] = amount_and_currency_cells(one.record.money.clone());
         vec![
-            cell(one.names.email.as_ref()),
-            cell(one.names.customer_id.as_ref()),
-            cell(order_number(one)),
+            cell_text_or_empty(one.names.email.as_ref()),
+            cell_text_or_empty(one.names.customer_id.as_ref()),
+            cell_text_or_empty(order_number(one)),
             amount,
             currency,
-            stamp(one.record.created_at),
+            format_timestamp(one.record.created_at),
             one.outcome.label(),
         ]
     };
     let heads = "email,customer,order,amount,currency,created_at,state";
-    Sheet::new("customers", heads, payments.into_iter().map(row)).unmasked_csv()
+    ExportSheet::new("customers", heads, payments.into_iter().map(row)).unmasked_csv()
 }
 
-fn count_customers(report: &Report) -> usize {
+fn count_customers(report: &IncidentReport) -> usize {
     let customers = report.payments.iter();
-    let customers = customers.filter_map(|one| Some(one.names.customer()?.to_lowercase()));
+    let customers =
+        customers.filter_map(|one| Some(one.names.customer_email_or_id()?.to_lowercase()));
     customers.collect::<BTreeSet<_>>().len()
 }
 
-fn order_number(one: &Affected) -> Option<&OrderId> {
+fn order_number(one: &AffectedPayment) -> Option<&OrderId> {
     one.names.order_code.as_ref().or(one.record.order.as_ref())
 }
 
-/// Names a payment by its order's number, or else by its record.
-fn name_of(report: &Report, id: &RecordId, masks: &mut Masks) -> String {
+/// Returns a payment's order number, or else its idempotency record's id, with personal data masked.
+fn masked_order_or_record_id(
+    report: &IncidentReport,
+    id: &RecordId,
+    masks: &mut SensitiveDataMasker,
+) -> String {
     let own = report.payments.iter().find(|one| one.record.id == *id);
     let code = own.and_then(|one| one.names.order_code.as_ref());
     let name = code.map_or_else(|| id.to_string(), |code| format!("order {code}"));
-    masks.hide_in_id(&name).into_owned()
+    masks.mask_personal_data_in_id(&name).into_owned()
 }
 
-/// Adds the times of the incident.
-fn add_times(page: &mut Page, report: &Report) {
-    page.fact(
+/// Adds to the page the period that the report covers, and when the incident began and ended.
+fn add_incident_times(page: &mut ExportDocument, report: &IncidentReport) {
+    page.add_labelled_value(
         "Covers",
-        format!("{} to {}", stamp(report.range.from), stamp(report.range.to)),
+        format!(
+            "{} to {}",
+            format_timestamp(report.range.from),
+            format_timestamp(report.range.to)
+        ),
     );
-    if let Some(incident) = report.incident() {
-        page.fact(
+    if let Some(incident) = report.incident_period() {
+        page.add_labelled_value(
             "Began",
-            format!("{} (first affected payment)", stamp(incident.from)),
+            format!(
+                "{} (first affected payment)",
+                format_timestamp(incident.from)
+            ),
         );
-        page.fact(
+        page.add_labelled_value(
             "Ended",
-            format!("{} (last affected payment)", stamp(incident.to)),
+            format!("{} (last affected payment)", format_timestamp(incident.to)),
         );
         let all = report.payments.iter();
         let strays =
             all.filter(|one| !(incident.from..=incident.to).contains(&one.record.created_at));
         if let count @ 1.. = strays.count() {
-            page.fact(
+            page.add_labelled_value(
                 "Also counted",
                 format!("payments from before or after that: {count}"),
             );
         }
     }
     if let Some(at) = report.closed_at() {
-        page.fact("Resolved", stamp(at));
+        page.add_labelled_value("Resolved", format_timestamp(at));
     }
-    page.fact("Checked", stamp(report.made_at));
+    page.add_labelled_value("Checked", format_timestamp(report.made_at));
 }
 
-fn add_customers(page: &mut Page, report: &Report) {
+fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
     if report.payments.is_empty() {
         return;
     }
-    page.section("Affected customers");
-    page.text(match count_customers(report) {
+    page.add_section("Affected customers");
+    page.add_paragraph(match count_customers(report) {
         0 => "They are NOT KNOWN. Map email of payments or orders, or customer_id of payments.".to_owned(),
         count => format!(
             "Customers affected: {count}. Their addresses, orders and states are in the CSV file for a \
@@ -160,17 +173,17 @@ fn action_label(action: &str) -> &str {
     }
 }
 
-pub fn markdown(report: &Report) -> String {
-    let mut masks = Masks::default();
+pub fn incident_report_markdown(report: &IncidentReport) -> String {
+    let mut masks = SensitiveDataMasker::default();
     let ticket = report
         .ticket
         .as_ref()
         .map(|ticket| format!(" {ticket}"))
         .unwrap_or_default();
-    let mut page = Page::new(format!("Incident report{ticket}: {}", report.environment));
-    page.text(sentence(report));
-    add_times(&mut page, report);
-    let outcomes = report.by_outcome().into_iter();
+    let mut page = ExportDocument::new(format!("Incident report{ticket}: {}", report.environment));
+    page.add_paragraph(incident_status_sentence(report));
+    add_incident_times(&mut page, report);
+    let outcomes = report.totals_by_outcome().into_iter();
     let outcomes = outcomes.map(|(outcome, share)| {
         vec![
             outcome.label(),
@@ -178,7 +191,7 @@ pub fn markdown(report: &Report) -> String {
             share.money.to_string(),
         ]
     });
-    table(
+    add_table_section(
         &mut page,
         "Payments by outcome",
         &["Outcome", "Payments", "Money"],
@@ -186,25 +199,28 @@ pub fn markdown(report: &Report) -> String {
     );
     let changes = report.changes.iter().map(|change| {
         vec![
-            stamp(change.at),
+            format_timestamp(change.at),
             change.kind.clone(),
-            masks.hide(&change.what).into_owned(),
-            or_dash(change.who.as_ref()),
+            masks.mask_text(&change.what).into_owned(),
+            text_or_dash(change.who.as_ref()),
         ]
     });
     let title = "Deploys and other changes, from an hour before";
     let mut limits = report.limits.iter();
     if report.changes.is_empty()
-        && limits.any(|limit| limit.starts_with(engine::report::CHANGES_NOT_LISTED))
+        && limits.any(|limit| limit.starts_with(engine::report::DEPLOYS_NOT_LISTED_PREFIX))
     {
-        page.section(title);
-        page.text("NOT KNOWN. The last section says why.");
+        page.add_section(title);
+        page.add_paragraph("NOT KNOWN. The last section says why.");
     } else {
         let heads = ["When", "Kind", "What", "Who"];
-        table(&mut page, title, &heads, changes.collect());
+        add_table_section(&mut page, title, &heads, changes.collect());
     }
-    let work = report.work.iter().map(|work| work_row(work, &mut masks));
-    table(
+    let work = report
+        .work
+        .iter()
+        .map(|work| operator_action_row(work, &mut masks));
+    add_table_section(
         &mut page,
         "Who did what",
         &[
@@ -214,65 +230,71 @@ pub fn markdown(report: &Report) -> String {
     );
     let refunds = report.refunds.iter().map(|owed| {
         vec![
-            name_of(report, &owed.id, &mut masks),
+            masked_order_or_record_id(report, &owed.id, &mut masks),
             owed.charge.to_string(),
             owed.money.to_string(),
-            masks.hide(&owed.why).into_owned(),
+            masks.mask_text(&owed.why).into_owned(),
         ]
     });
-    table(
+    add_table_section(
         &mut page,
         "Refunds still owed",
         &["Payment", "Charge", "Amount", "Why"],
         refunds.collect(),
     );
-    let open = report.open().take(LISTED).map(
-        |Affected {
+    let open = report.open_payments().take(MAX_PAYMENTS_IN_MARKDOWN).map(
+        |AffectedPayment {
              record, outcome, ..
          }| {
             vec![
-                name_of(report, &record.id, &mut masks),
-                stamp(record.created_at),
-                or_dash(record.money.as_ref()),
+                masked_order_or_record_id(report, &record.id, &mut masks),
+                format_timestamp(record.created_at),
+                text_or_dash(record.money.as_ref()),
                 outcome.label(),
             ]
         },
     );
-    table(
+    add_table_section(
         &mut page,
         "Open payments",
         &["Payment", "Created", "Amount", "State"],
         open.collect(),
     );
-    if report.open().count() > LISTED {
-        page.text(format!(
-            "Only the oldest {LISTED} are listed. The JSON report lists all."
+    if report.open_payments().count() > MAX_PAYMENTS_IN_MARKDOWN {
+        page.add_paragraph(format!(
+            "Only the oldest {MAX_PAYMENTS_IN_MARKDOWN} are listed. The JSON report lists all."
         ));
     }
-    add_customers(&mut page, report);
-    page.list("Other problems", &hidden(&report.problems, &mut masks));
-    page.list(
-        "Findings from before the incident",
-        &hidden(&report.earlier, &mut masks),
+    add_customers_section(&mut page, report);
+    page.add_list(
+        "Other problems",
+        &mask_customer_details(&report.problems, &mut masks),
     );
-    page.list("Not covered", &hidden(&report.limits, &mut masks));
-    page.markdown()
+    page.add_list(
+        "Findings from before the incident",
+        &mask_customer_details(&report.earlier, &mut masks),
+    );
+    page.add_list(
+        "Not covered",
+        &mask_customer_details(&report.limits, &mut masks),
+    );
+    page.to_markdown()
 }
 
-pub fn json(report: &Report) -> Value {
-    let mut masks = Masks::default();
-    let affected = report.incident();
-    let outcomes = report.by_outcome().into_iter().map(|(outcome, share)| {
+pub fn incident_report_json(report: &IncidentReport) -> Value {
+    let mut masks = SensitiveDataMasker::default();
+    let affected = report.incident_period();
+    let outcomes = report.totals_by_outcome().into_iter().map(|(outcome, share)| {
         json!({ "outcome": outcome.as_str(), "count": share.count, "money": money_json(&share.money) })
     });
     let changes: Value = report.changes.iter().map(|change| {
-        json!({ "at": change.at, "kind": change.kind, "what": masks.hide(&change.what), "who": change.who })
+        json!({ "at": change.at, "kind": change.kind, "what": masks.mask_text(&change.what), "who": change.who })
     }).collect();
     let actions: Value = report
         .work
         .iter()
         .map(
-            |Work {
+            |OperatorActionGroup {
                  first,
                  last_at,
                  count,
@@ -285,7 +307,7 @@ pub fn json(report: &Report) -> Value {
                     "count": count,
                     "result": first.result,
                     "ticket": first.ticket,
-                    "reason": first.reason.as_ref().map(|reason| masks.hide(reason)),
+                    "reason": first.reason.as_ref().map(|reason| masks.mask_text(reason)),
                 })
             },
         )
@@ -295,21 +317,23 @@ pub fn json(report: &Report) -> Value {
         .iter()
         .map(|owed| {
             json!({
-                "scope": masks.hide_in_id(owed.id.scope.as_str()),
-                "key": masks.hide_in_id(owed.id.key.as_str()),
+                "scope": masks.mask_personal_data_in_id(owed.id.scope.as_str()),
+                "key": masks.mask_personal_data_in_id(owed.id.key.as_str()),
                 "charge": owed.charge,
                 "amount_minor": owed.money.minor,
                 "currency": owed.money.currency.code(),
-                "why": masks.hide(&owed.why),
+                "why": masks.mask_text(&owed.why),
             })
         })
         .collect();
     let open: Value = report
-        .open()
-        .map(|one| payment_json(one, &mut masks))
+        .open_payments()
+        .map(|one| affected_payment_json(one, &mut masks))
         .collect();
     let payments = report.payments.iter();
-    let payments: Value = payments.map(|one| payment_json(one, &mut masks)).collect();
+    let payments: Value = payments
+        .map(|one| affected_payment_json(one, &mut masks))
+        .collect();
     json!({
         "environment": report.environment,
         "ticket": report.ticket,
@@ -327,19 +351,19 @@ pub fn json(report: &Report) -> Value {
         "open": open,
         "payments": payments,
         "customers": count_customers(report),
-        "earlier_findings": hidden(&report.earlier, &mut masks),
-        "problems": hidden(&report.problems, &mut masks),
-        "not_covered": hidden(&report.limits, &mut masks),
+        "earlier_findings": mask_customer_details(&report.earlier, &mut masks),
+        "problems": mask_customer_details(&report.problems, &mut masks),
+        "not_covered": mask_customer_details(&report.limits, &mut masks),
     })
 }
 
-fn payment_json(one: &Affected, masks: &mut Masks) -> Value {
+fn affected_payment_json(one: &AffectedPayment, masks: &mut SensitiveDataMasker) -> Value {
     let record = &one.record;
     let code = one.names.order_code.as_ref();
     json!({
-        "scope": masks.hide_in_id(record.id.scope.as_str()),
-        "key": masks.hide_in_id(record.id.key.as_str()),
-        "order_code": code.map(|code| masks.hide_in_id(code.as_str())),
+        "scope": masks.mask_personal_data_in_id(record.id.scope.as_str()),
+        "key": masks.mask_personal_data_in_id(record.id.key.as_str()),
+        "order_code": code.map(|code| masks.mask_personal_data_in_id(code.as_str())),
         "created_at": record.created_at,
         "amount_minor": record.money.as_ref().map(|money| money.minor),
         "currency": record.money.as_ref().map(|money| money.currency.code()),
@@ -347,25 +371,30 @@ fn payment_json(one: &Affected, masks: &mut Masks) -> Value {
     })
 }
 
-fn table(page: &mut Page, title: &str, heads: &[&'static str], rows: Vec<Vec<String>>) {
-    page.section(title);
+fn add_table_section(
+    page: &mut ExportDocument,
+    title: &str,
+    heads: &[&'static str],
+    rows: Vec<Vec<String>>,
+) {
+    page.add_section(title);
     if rows.is_empty() {
-        page.text("None found.");
+        page.add_paragraph("None found.");
     } else {
-        page.table(heads, rows);
+        page.add_table(heads, rows);
     }
 }
 
-fn work_row(
-    Work {
+fn operator_action_row(
+    OperatorActionGroup {
         first,
         last_at,
         count,
-    }: &Work,
-    masks: &mut Masks,
+    }: &OperatorActionGroup,
+    masks: &mut SensitiveDataMasker,
 ) -> Vec<String> {
     let times: [Instant; 2] = [first.at, *last_at];
-    let mut row = times.map(stamp).to_vec();
+    let mut row = times.map(format_timestamp).to_vec();
     row.extend([
         first
             .operator
@@ -373,20 +402,20 @@ fn work_row(
             .map_or_else(|| first.session_user.clone(), ToString::to_string),
         action_label(&first.action).to_owned(),
         count.to_string(),
-        or_dash(first.result.as_ref()),
-        or_dash(first.ticket.as_ref()),
-        or_dash(first.reason.as_ref().map(|reason| masks.hide(reason))),
+        text_or_dash(first.result.as_ref()),
+        text_or_dash(first.ticket.as_ref()),
+        text_or_dash(first.reason.as_ref().map(|reason| masks.mask_text(reason))),
     ]);
     row
 }
 
-fn hidden(texts: &[String], masks: &mut Masks) -> Vec<String> {
+fn mask_customer_details(texts: &[String], masks: &mut SensitiveDataMasker) -> Vec<String> {
     texts
         .iter()
-        .map(|text| masks.hide(text).into_owned())
+        .map(|text| masks.mask_text(text).into_owned())
         .collect()
 }
 
-fn or_dash(value: Option<impl ToString>) -> String {
+fn text_or_dash(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }

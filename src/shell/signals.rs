@@ -6,14 +6,14 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// The signals after which the terminal must be sane: SIGTERM, SIGHUP (a closed terminal), SIGINT and
-/// SIGQUIT sent from outside (from the keyboard they are keys).
-pub struct Ending {
+/// Listens for the signals after which the terminal must be restored: SIGTERM, SIGHUP (a closed terminal), and SIGINT
+/// and SIGQUIT when they are sent from outside (from the keyboard they arrive as keys).
+pub struct TerminationSignals {
     signals: Vec<tokio::signal::unix::Signal>,
 }
 
-impl Ending {
-    /// Listens from now on.
+impl TerminationSignals {
+    /// Starts listening for the termination signals.
     pub fn listen() -> io::Result<Self> {
         let kinds = [
             SignalKind::terminate(),
@@ -28,7 +28,7 @@ impl Ending {
         Ok(Self { signals })
     }
 
-    /// The next of them.
+    /// Waits for the next termination signal.
     pub async fn recv(&mut self) {
         let waits = self
             .signals
@@ -39,13 +39,14 @@ impl Ending {
 }
 
 /// Stops this process as ctrl-z does outside raw mode; returns when it is continued.
-pub fn stop_here() {
+pub fn suspend_process() {
     // To ourselves, not to the group: a parent that waits for us (a shell) sees us stop either way.
     let _ = kill(Pid::this(), Signal::SIGTSTP);
 }
 
-/// Makes a write beyond the limit for file sizes an error. Its signal would kill the process with the terminal raw.
-pub fn survive_file_size_limit() -> io::Result<()> {
+/// Makes a write beyond the file size limit return an error. Otherwise its signal, SIGXFSZ, would kill the process and
+/// leave the terminal in raw mode.
+pub fn catch_file_size_limit_signal() -> io::Result<()> {
     // The handler stays when its listener is dropped.
     signal(SignalKind::from_raw(nix::libc::SIGXFSZ)).map(drop)
 }

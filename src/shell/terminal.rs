@@ -1,6 +1,6 @@
 //! Takes over the terminal, and restores it however the program ends.
 //!
-//! Every mode that [`Screen::enter`] turns on is turned off again in [`restore`].
+//! Every mode that [`Screen::take_over_terminal`] turns on is turned off again in [`restore_terminal`].
 
 use std::io::{self, BufWriter, Stdout, Write as _};
 use std::mem::ManuallyDrop;
@@ -21,34 +21,38 @@ use ratatui::Frame;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::{Position, Rect};
 
-/// True while the terminal is in the console's modes.
-static ENTERED: AtomicBool = AtomicBool::new(false);
+/// Whether the terminal is in the modes that the console turns on, such as raw mode and the alternate screen.
+static TERMINAL_IN_FULLSCREEN_MODE: AtomicBool = AtomicBool::new(false);
 
-/// The largest text that is put on the clipboard: terminals cut or ignore longer ones without a word.
-pub const COPY_LIMIT: usize = 8 * 1024;
+/// The size in bytes of the largest text that is put on the clipboard. Terminals silently truncate or ignore longer
+/// texts.
+pub const MAX_CLIPBOARD_BYTES: usize = 8 * 1024;
 
 /// The terminal while the console uses it. Dropping this restores the terminal.
 pub struct Screen {
-    /// Never dropped: on a terminal that was closed, its drop prints a complaint, and printing panics there.
+    /// The ratatui terminal, which is never dropped: if the terminal was closed, dropping it prints an error, and
+    /// printing to a closed terminal panics.
     inner: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
 }
 
 impl Screen {
-    /// Takes the terminal over.
-    pub fn enter() -> io::Result<Self> {
-        if is_dumb() {
+    /// Switches the terminal to raw mode and the alternate screen for the console.
+    pub fn take_over_terminal() -> io::Result<Self> {
+        if is_dumb_terminal() {
             return Err(io::Error::other("TERM is dumb"));
         }
         // Our own themes handle NO_COLOR; crossterm would also drop bold and reverse.
         crossterm::style::force_color_output(true);
-        enter()?;
+        enter_fullscreen_raw_mode()?;
         let backend = CrosstermBackend::new(BufWriter::with_capacity(64 * 1024, io::stdout()));
         Ok(Self {
-            inner: ManuallyDrop::new(ratatui::Terminal::new(backend).inspect_err(|_| restore())?),
+            inner: ManuallyDrop::new(
+                ratatui::Terminal::new(backend).inspect_err(|_| restore_terminal())?,
+            ),
         })
     }
 
-    /// Draws one frame as one update, so that no half frame is shown over a slow line.
+    /// Draws one frame as a synchronised update, so that a slow connection never shows half a frame.
     pub fn draw(&mut self, view: impl FnOnce(&mut Frame<'_>)) -> io::Result<()> {
         queue!(self.inner.backend_mut(), BeginSynchronizedUpdate)?;
         let drawn = self.inner.draw(view).map(|_| ());
@@ -70,56 +74,56 @@ impl Screen {
     }
 
     /// Asks the terminal to put `text` on the clipboard (OSC 52). The terminal must allow it and does not answer.
-    pub fn copy(&mut self, text: &str) -> io::Result<Copied> {
+    pub fn copy_to_clipboard(&mut self, text: &str) -> io::Result<ClipboardCopyResult> {
         // An escape in the clipboard would end a bracketed paste, and the rest would be typed.
         let text = text
             .split('\n')
             .map(safe_text)
             .collect::<Vec<_>>()
             .join("\n");
-        if text.len() > COPY_LIMIT {
-            return Ok(Copied::TooLong);
+        if text.len() > MAX_CLIPBOARD_BYTES {
+            return Ok(ClipboardCopyResult::TooLong);
         }
         execute!(
             self.inner.backend_mut(),
             CopyToClipboard::to_clipboard_from(text)
         )?;
-        Ok(Copied::Asked)
+        Ok(ClipboardCopyResult::Asked)
     }
 
     /// Restores the terminal, runs `pause`, and takes the terminal over again. This implements
     /// ctrl-z.
-    pub fn pause(&mut self, pause: impl FnOnce()) -> io::Result<()> {
-        restore();
+    pub fn release_terminal_during(&mut self, pause: impl FnOnce()) -> io::Result<()> {
+        restore_terminal();
         pause();
-        enter()?;
+        enter_fullscreen_raw_mode()?;
         self.clear()
     }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        restore();
+        restore_terminal();
     }
 }
 
-/// The result of a copy.
+/// The result of copying a text to the clipboard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Copied {
-    /// The terminal was asked.
+pub enum ClipboardCopyResult {
+    /// The terminal was asked to put the text on the clipboard.
     Asked,
     /// The text is longer than terminals take.
     TooLong,
 }
 
 /// Returns true if `TERM` says that the terminal cannot draw screens.
-pub fn is_dumb() -> bool {
+pub fn is_dumb_terminal() -> bool {
     std::env::var_os("TERM").is_some_and(|name| name == "dumb")
 }
 
-fn enter() -> io::Result<()> {
+fn enter_fullscreen_raw_mode() -> io::Result<()> {
     enable_raw_mode()?;
-    ENTERED.store(true, Ordering::SeqCst);
+    TERMINAL_IN_FULLSCREEN_MODE.store(true, Ordering::SeqCst);
     let entered = execute!(
         io::stdout(),
         EnterAlternateScreen,
@@ -128,14 +132,14 @@ fn enter() -> io::Result<()> {
         cursor::Hide
     );
     if entered.is_err() {
-        restore();
+        restore_terminal();
     }
     entered
 }
 
 /// Restores the terminal, if the console has taken it over.
-pub fn restore() {
-    if !ENTERED.swap(false, Ordering::SeqCst) {
+pub fn restore_terminal() {
+    if !TERMINAL_IN_FULLSCREEN_MODE.swap(false, Ordering::SeqCst) {
         return;
     }
     let mut out = io::stdout();
@@ -151,15 +155,16 @@ pub fn restore() {
     let _ = disable_raw_mode();
 }
 
-/// Makes a panic on the calling thread (the one that draws) give the terminal back before it is reported.
-/// A panic in a background task only goes to the log: the running console says so and goes on.
-/// Must come after any other hook is installed, so that the terminal is restored first.
+/// Installs a hook that restores the terminal before a panic on the calling thread (the one that draws) is reported. A
+/// panic in a background task is only logged, and the console shows a notice and keeps running. Call this after any
+/// other hook is installed, so that the terminal is restored first.
 pub fn install_panic_hook() {
     let drawing = thread::current().id();
     let report = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
-        if thread::current().id() == drawing || !ENTERED.load(Ordering::SeqCst) {
-            restore();
+        if thread::current().id() == drawing || !TERMINAL_IN_FULLSCREEN_MODE.load(Ordering::SeqCst)
+        {
+            restore_terminal();
             report(info);
         } else {
             tracing::error!(%info, "a background task panicked");

@@ -1,6 +1,6 @@
 //! `unstuck audit verify` against a log that was tampered with, one way after the other.
 
-use guard::chain::{Fault, Noted};
+use guard::chain::{HashChainFault, SavedHashMatch};
 use payments::ids::LogId;
 
 use super::{filled, place, tamper, walked};
@@ -29,13 +29,13 @@ async fn an_intact_log_is_intact_hostile_words_and_all() {
         [(LogId(5), "hold")]
     );
     // What is hashed here is what the database says is hashed, to the letter.
-    let mut rows = store.chain(None).await.unwrap().rows;
+    let mut rows = store.read_audit_log_page(None).await.unwrap().rows;
     for row in &rows {
         let theirs = sqlx::query_scalar::<_, String>(
             "SELECT unstuck.log_text(l) FROM unstuck.action_log l WHERE l.id = $1",
         );
         assert_eq!(
-            row.text(),
+            row.hashed_text(),
             theirs
                 .bind(row.id.0)
                 .fetch_one(&mut ground.admin)
@@ -174,7 +174,7 @@ async fn whatever_is_done_to_a_row_names_that_row() {
     );
     assert_eq!(
         walked(&store, None).await.broken.unwrap().faults,
-        [Fault::Altered]
+        [HashChainFault::Altered]
     );
 }
 
@@ -210,7 +210,7 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     assert_eq!(place.run(&["audit", "verify", "--head", &early]).code, 0);
     assert_eq!(
         walked(&ground.store(), Some(&early)).await.noted,
-        Noted::At(Some(LogId(5)))
+        SavedHashMatch::At(Some(LogId(5)))
     );
     // Somebody who writes every row anew makes a chain that is in order, and cannot make the head that was noted.
     let anew = "DO $$ DECLARE l unstuck.action_log; last bytea := sha256(''); BEGIN FOR l IN SELECT * FROM unstuck.action_log ORDER BY id LOOP \

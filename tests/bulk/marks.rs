@@ -1,8 +1,8 @@
 //! Marks stay on the record and the version that was seen, whatever the list does.
 
-use console::Acting;
+use console::WriteMode;
 use console::dialog::Dialog;
-use console::dialog::steps::Phase;
+use console::dialog::steps::DialogPhase;
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::Version;
@@ -27,7 +27,7 @@ pub fn thirty() -> Console {
             )
         })
         .collect();
-    let mut console = Console::blank("dark", Acting::On);
+    let mut console = Console::blank("dark", WriteMode::On);
     console.records = stuck
         .iter()
         .map(|r| (r.id.clone(), record_facts(r, noon())))
@@ -148,7 +148,7 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     console.keys("j<Enter>o");
     assert_eq!(
         (phase(&console), console.lookups),
-        (&Phase::Plan, 0),
+        (&DialogPhase::Plan, 0),
         "Enter leads to a plan and confirms nothing"
     );
     console.keys("<Esc><Enter>a");

@@ -17,7 +17,11 @@ async fn rows_that_row_security_hides_are_not_none() {
         .await;
     let snapshot = store.poll().await.unwrap();
     assert_eq!(
-        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Stuck)
+            .unwrap()
+            .count
+            .lower_bound(),
         0,
         "none is seen, and two are there"
     );
@@ -62,10 +66,14 @@ async fn numeric_amounts_are_whole_units_wherever_they_are_shown() {
         .find(|record| record.id.key.as_str() == "k-102")
         .unwrap();
     assert_eq!(record.money, Some(Money::new(999_999, "EUR")));
-    let record_facts = store.record_facts(&record.id).await.unwrap().unwrap();
+    let record_facts = store
+        .load_record_with_history(&record.id)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(record_facts.detail.record.money, record.money);
     assert_eq!(record_facts.detail.record.version, record.version);
-    let case = store.case(&record.id).await.unwrap().unwrap();
+    let case = store.load_support_case(&record.id).await.unwrap().unwrap();
     assert!(format!("{case:?}").contains("999999"), "{case:?}");
     // What is no whole number of cents is not rounded: it is not known.
     ground
@@ -94,7 +102,7 @@ async fn a_row_from_the_future_is_not_known() {
             .signal_count(Signal::Pending)
             .unwrap()
             .count
-            .least(),
+            .lower_bound(),
         0,
         "it is never long pending"
     );

@@ -64,8 +64,11 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
     let mut database = cluster.create_database("cli_owner").await.unwrap();
     let owner = database.create_login("owner", &[]).await.unwrap();
     let mut admin = database.admin_options().connect().await.unwrap();
-    let (name, role) = (sql::ident(database.name()), sql::ident(&owner.name));
-    sql::run(
+    let (name, role) = (
+        sql::quote_identifier(database.name()),
+        sql::quote_identifier(&owner.name),
+    );
+    sql::execute_script(
         &mut admin,
         &format!("ALTER ROLE {role} CREATEROLE; ALTER DATABASE {name} OWNER TO {role}"),
     )
@@ -107,16 +110,19 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
     );
     // The schema is what this version installs, whatever its roles are called.
     let store = PgStore::new(StoreOptions::new(database.admin_options()));
-    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(
+        store.installed_schema_differences().await.unwrap(),
+        Vec::<String>::new()
+    );
     // Its limits are the owner's to set.
-    sql::run(&mut owned, "SELECT unstuck.set_limit('settle_s', 60)")
+    sql::execute_script(&mut owned, "SELECT unstuck.set_limit('settle_s', 60)")
         .await
         .unwrap();
-    sql::run(&mut owned, "SELECT unstuck.do_note('{}')")
+    sql::execute_script(&mut owned, "SELECT unstuck.do_note('{}')")
         .await
         .unwrap_err();
     drop(owned);
-    sql::run(
+    sql::execute_script(
         &mut admin,
         &format!("REASSIGN OWNED BY {role} TO CURRENT_USER; DROP OWNED BY {role}"),
     )

@@ -18,7 +18,9 @@ const RECORDS: &str = "
 async fn a_lone_table_of_records_needs_no_mapping() {
     let database = fresh_database("records").await;
     let mut admin = database.admin_options().connect().await.unwrap();
-    demo::sql::run(&mut admin, RECORDS).await.unwrap();
+    demo::sql::execute_script(&mut admin, RECORDS)
+        .await
+        .unwrap();
     let url = database.admin_options().to_url_lossy().to_string();
     for configuration in [
         "",

@@ -1,13 +1,13 @@
 //! What is printed hides nothing.
 
 use payments::text::safe_text;
-use unstuck::cli::out::{Out, safe_json};
+use unstuck::cli::out::{Out, escape_invisible_in_json};
 
 #[test]
 fn json_means_the_same_and_hides_nothing() {
     let hostile = "a\u{1b}[2J\u{7f}\u{9b}31m\u{202e}x\u{e0041}\u{200b}ü\n";
     let value = serde_json::json!({ "key": hostile });
-    let safe = safe_json(&value.to_string());
+    let safe = escape_invisible_in_json(&value.to_string());
     assert_eq!(safe_text(&safe), safe, "nothing hidden is left");
     let back: serde_json::Value = serde_json::from_str(&safe).unwrap();
     assert_eq!(back["key"], hostile);
@@ -17,7 +17,7 @@ fn json_means_the_same_and_hides_nothing() {
 #[test]
 fn one_line_stays_one_line() {
     let (mut plain, mut errors) = (Vec::new(), Vec::new());
-    Out::new(&mut plain, &mut errors).line("a\nOK: nothing stuck\u{1b}[2J");
+    Out::new(&mut plain, &mut errors).print_line("a\nOK: nothing stuck\u{1b}[2J");
     assert_eq!(
         String::from_utf8(plain).unwrap(),
         "a⏎OK: nothing stuck␛[2J\n"

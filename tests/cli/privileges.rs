@@ -79,7 +79,10 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
     );
 
     let owner = ground.database.create_login("owner", &[]).await.unwrap();
-    let (database, name) = (sql::ident(ground.database.name()), sql::ident(&owner.name));
+    let (database, name) = (
+        sql::quote_identifier(ground.database.name()),
+        sql::quote_identifier(&owner.name),
+    );
     ground
         .run(&format!(
             "ALTER ROLE {name} CREATEROLE; ALTER DATABASE {database} OWNER TO {name};
@@ -123,5 +126,8 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
     let done = install(&address);
     assert_eq!(done.code, 0, "{done:?}");
     let store = PgStore::new(StoreOptions::new(ground.database.admin_options()));
-    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(
+        store.installed_schema_differences().await.unwrap(),
+        Vec::<String>::new()
+    );
 }

@@ -4,14 +4,14 @@ use std::path::Path;
 
 use config::ConfigError;
 use engine::clock;
-use engine::responses::Report;
+use engine::responses::ResponseCountsReport;
 use monitor::snapshot::Snapshot;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use payments::answer::Answer;
 use payments::time::{Instant, Seconds};
-use responses::split::Splitter;
-use responses::tally::Tally;
+use responses::split::LineSplitter;
+use responses::tally::LogResponseCounter;
 use serde_json::{Value, json};
 
 use crate::support::closed_port::with_closed_port;
@@ -61,7 +61,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 }
 
 fn read_config(text: &str) -> Result<config::Config, ConfigError> {
-    config::read(Path::new("/c/unstuck.toml"), text, &|path| {
+    config::parse_config(Path::new("/c/unstuck.toml"), text, &|path| {
         Err(ConfigError::Missing(path.to_owned()))
     })
 }
@@ -193,10 +193,10 @@ async fn a_command_is_read_whether_it_ends_or_not() {
             state.is_ok_and(|state| state.contains(") Z "))
         };
         while kill(Pid::from_raw(pid.trim().parse().unwrap()), None).is_ok() && !is_zombie() {
-            clock::pause(std::time::Duration::from_millis(20)).await;
+            clock::sleep_for(std::time::Duration::from_millis(20)).await;
         }
     };
-    let ended = clock::within(std::time::Duration::from_mins(1), has_ended).await;
+    let ended = clock::with_timeout(std::time::Duration::from_mins(1), has_ended).await;
     assert!(ended.is_some(), "check left its command running");
 }
 
@@ -251,12 +251,12 @@ async fn a_source_that_fails_is_not_known_and_never_zero() {
 fn the_screens_show_a_log_as_they_show_a_table() {
     let mut snapshot = calm();
     let now = snapshot.db_now;
-    let mut tally = Tally::default();
-    Splitter::default().push(log_until(now).as_bytes(), |line| {
-        tally.add(line, now);
+    let mut tally = LogResponseCounter::default();
+    LineSplitter::default().push(log_until(now).as_bytes(), |line| {
+        tally.count_line(line, now);
     });
-    let counts = tally.counts("the log access.log", now).unwrap();
-    Report::Known(Box::new(counts)).add_to(&mut snapshot);
+    let counts = tally.response_counts("the log access.log", now).unwrap();
+    ResponseCountsReport::Known(Box::new(counts)).add_counts_to_snapshot(&mut snapshot);
     Console::showing(snapshot)
         .shows("46.1%")
         .shows("1 log line of the last hour could not be parsed")

@@ -2,7 +2,7 @@
 //! verdict and one next step, over all cases.
 
 use console::place::{Place, ScreenId};
-use console::world::{Acting, SecondOperator, Setup};
+use console::world::{ConsoleSettings, DemoApproverConsole, WriteMode};
 use std::path::Path;
 
 use config::settings::Settings;
@@ -12,7 +12,7 @@ use console::update;
 use engine::clock;
 use payments::ids::RecordId;
 use serde_json::{Value, json};
-use unstuck::cli::args::Common;
+use unstuck::cli::args::CommonArgs;
 
 use crate::support::command;
 use crate::support::scene::{Console, Stuck};
@@ -229,17 +229,18 @@ impl Row {
 
 /// What the console shows at a place, read as the console reads it.
 async fn on_screen(desk: &mut Console, settings: &Settings, place: Place) -> Value {
-    let mut model = Model::new(Setup {
+    let mut model = Model::new(ConsoleSettings {
         context: desk.context.clone(),
-        acting: Acting::On,
+        acting: WriteMode::On,
         look: settings.look.clone(),
         poll_every: settings.poll,
         normals: settings.normals.clone(),
-        second: SecondOperator::None,
-        practice: unstuck::demo::practice(None),
-        team: console::world::team::Team::default(),
+        second: DemoApproverConsole::None,
+        practice: unstuck::demo::build_drill_catalogue(None),
+        team: console::world::team::TeamSettings::default(),
     });
-    let mut wished = model.apply(console::out::Out::to(place), clock::now());
+    let mut wished =
+        model.apply_ui_requests(console::out::UiRequests::navigate_to(place), clock::now());
     while let Some(effect) = wished.pop() {
         assert!(
             matches!(effect, Effect::Open(_) | Effect::Ticket(_)),
@@ -248,7 +249,7 @@ async fn on_screen(desk: &mut Console, settings: &Settings, place: Place) -> Val
         let read = desk.answer(effect).await;
         wished.extend(update(&mut model, read, clock::now()));
     }
-    let is = model.screens.answer.triage().expect("an answer");
+    let is = model.screens.answer.case_verdict().expect("an answer");
     json!({"verdict": is.verdict, "next": is.next, "confidence": is.confidence})
 }
 
@@ -265,11 +266,12 @@ async fn five_places_give_one_answer() {
         "[environments.demo]\nkind = \"demo\"\n[providers.stripe]\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
         stripe.url()
     );
-    let config = config::read(Path::new("unstuck.toml"), &text, &|file| {
+    let config = config::parse_config(Path::new("unstuck.toml"), &text, &|file| {
         panic!("{file:?} is not needed")
     })
     .unwrap();
-    let settings = Settings::resolve(&Common::default().overrides(), config, &|_| None).unwrap();
+    let settings =
+        Settings::resolve(&CommonArgs::default().config_overrides(), config, &|_| None).unwrap();
     let place = command::Place::new()
         .file("unstuck.toml", &text)
         .with("UNSTUCK_DATABASE_URL", &ground.url());
@@ -304,7 +306,7 @@ async fn five_places_give_one_answer() {
                 on_screen(
                     &mut desk,
                     &settings,
-                    Place::Record(first.id.clone(), ScreenId::STUCK),
+                    Place::Record(first.id.clone(), ScreenId::STUCK_PAYMENTS),
                 )
                 .await,
             ),
@@ -313,7 +315,7 @@ async fn five_places_give_one_answer() {
                 on_screen(
                     &mut desk,
                     &settings,
-                    Place::Ticket(first.id.clone(), ScreenId::TICKET),
+                    Place::Ticket(first.id.clone(), ScreenId::SUPPORT_TICKET),
                 )
                 .await,
             ),

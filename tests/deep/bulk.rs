@@ -3,7 +3,7 @@
 mod desk;
 
 use demo::sql;
-use guard::saved_plan::Status;
+use guard::saved_plan::PlanStepStatus;
 
 use desk::Desk;
 
@@ -30,7 +30,7 @@ async fn desk(scene: &mut Scene) -> Desk {
 
 /// One charge, one payment with it.
 async fn paid_once(scene: &Scene, stuck: &Stuck) {
-    let charges = scene.desk().charges(&stuck.order);
+    let charges = scene.desk().list_order_charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{stuck:?}: {charges:?}");
     assert_eq!(
         scene.payments(&stuck.order).await,
@@ -58,11 +58,11 @@ async fn three_are_adopted_with_the_canary_first_in_two_currencies() {
     let mut kim = desk(&mut scene).await;
     kim.mark_all(3).await;
     kim.plan().await;
-    assert_eq!(kim.apply().await, [(Status::Done, 3)]);
+    assert_eq!(kim.apply().await, [(PlanStepStatus::Done, 3)]);
     for stuck in &records {
         paid_once(&scene, stuck).await;
         let story = scene.story(&stuck.id).await;
-        let whole = "event lookup found, event lookup found, intent adopt, outcome adopt done";
+        let whole = "event lookup found, intent adopt, outcome adopt done";
         assert_eq!(story, whole, "{stuck:?}");
     }
     let order =
@@ -91,14 +91,13 @@ async fn a_record_that_somebody_else_takes_in_between_is_skipped() {
     kim.plan().await;
     let second = records[1].id.clone();
     // A pod takes the lease after the plan was made.
-    let key = sql::literal(second.key.as_str());
+    let key = sql::quote_literal(second.key.as_str());
     scene.run(&format!("UPDATE idempotency_keys SET attempt = attempt + 1, locked_by = 'pod-b', locked_until = now() + interval '1 hour' WHERE key = {key}")).await;
-    assert_eq!(kim.apply().await, [(Status::Done, 2), (Status::Skipped, 1)]);
     assert_eq!(
-        scene.story(&second).await,
-        "event lookup found",
-        "not even an intent"
+        kim.apply().await,
+        [(PlanStepStatus::Done, 2), (PlanStepStatus::Skipped, 1)]
     );
+    assert_eq!(scene.story(&second).await, "", "not even an intent");
     assert_eq!(kim.model.world.marks.ids(), [second]);
     kim.leave().await;
     every_intent_ended(&scene).await;
@@ -122,7 +121,10 @@ async fn a_canary_whose_rows_contradict_the_plan_stops_the_run() {
         .await;
     assert_eq!(
         kim.apply().await,
-        [(Status::Contradicted, 1), (Status::NotAttempted, 2)]
+        [
+            (PlanStepStatus::Contradicted, 1),
+            (PlanStepStatus::NotAttempted, 2)
+        ]
     );
     let intents = "SELECT count(*) FROM unstuck.action_log WHERE entry = 'intent'";
     assert_eq!(scene.number(intents).await, 1);
@@ -139,7 +141,7 @@ async fn twenty_five_look_ups_are_stored_and_change_no_payment() {
     kim.mark_all(25).await;
     kim.look_up().await;
     assert!(
-        kim.rendered().contains("ok DONE  25 of 25"),
+        kim.rendered().contains("Looked up 25 of 25"),
         "{}",
         kim.rendered()
     );

@@ -15,7 +15,7 @@ use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -74,11 +74,11 @@ impl Citus {
         let extension =
             format!("ALTER ROLE postgres PASSWORD '{PASSWORD}'; CREATE EXTENSION citus");
         let mut worker = self.worker.admin_options().connect().await.unwrap();
-        sql::run(&mut worker, &extension).await.unwrap();
+        sql::execute_script(&mut worker, &extension).await.unwrap();
         self.run(&extension).await;
         self.let_in("postgres").await;
-        let own_port = self.coordinator.loopback().unwrap().0;
-        let worker_port = self.worker.loopback().unwrap().0;
+        let own_port = self.coordinator.tcp_port_and_password().unwrap().0;
+        let worker_port = self.worker.tcp_port_and_password().unwrap().0;
         self.run(&format!(
             "SELECT citus_set_coordinator_host('127.0.0.1', {own_port})"
         ))
@@ -99,15 +99,15 @@ impl Citus {
     }
 
     async fn run(&mut self, script: &str) {
-        sql::run(&mut self.admin, script)
+        sql::execute_script(&mut self.admin, script)
             .await
             .unwrap_or_else(|error| panic!("{script}: {error}"));
     }
 
     async fn install(&self) {
         let owner = StoreOptions::new(self.coordinator.admin_options());
-        let script = install::script(self.mapping.as_deref(), &owner).await;
-        install::apply(&owner, &script.unwrap(), &demo())
+        let script = install::generate_install_script(self.mapping.as_deref(), &owner).await;
+        install::execute_install_script(&owner, &script.unwrap(), &demo())
             .await
             .unwrap();
     }
@@ -136,7 +136,9 @@ async fn value(connection: &mut PgConnection, query: &str) -> String {
 }
 
 async fn record_of(store: &PgStore, text: &str) -> RecordId {
-    let found = store.find(&SearchTerm::Id(text.to_owned())).await;
+    let found = store
+        .search_payments(&SearchTerm::Id(text.to_owned()))
+        .await;
     found.unwrap().remove(0).id
 }
 
@@ -152,9 +154,9 @@ fn comparable(value: &impl Debug) -> String {
 async fn shown(store: &PgStore) -> Vec<(String, String)> {
     store.connect().await.unwrap();
     store.poll().await.unwrap();
-    while store.run_background().await.unwrap() != Background::Idle {}
+    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.unanswered(), []);
+    assert_eq!(snapshot.failed_queries(), []);
     let mut shown = vec![
         ("stuck".to_owned(), comparable(&snapshot.stuck)),
         ("unknown".to_owned(), comparable(&snapshot.unknown)),
@@ -172,7 +174,7 @@ async fn shown(store: &PgStore) -> Vec<(String, String)> {
     }
     for report in &snapshot.rules {
         let orders: Vec<_> = report
-            .breaches()
+            .violations()
             .iter()
             .map(|breach| &breach.order)
             .collect();
@@ -181,7 +183,7 @@ async fn shown(store: &PgStore) -> Vec<(String, String)> {
     }
     for payment in ["P-100", "P-102", "P-104"] {
         let id = record_of(store, payment).await;
-        let facts = store.record_facts(&id).await.unwrap().unwrap();
+        let facts = store.load_record_with_history(&id).await.unwrap().unwrap();
         shown.push((payment.to_owned(), comparable(&facts.detail.record)));
         shown.push((
             format!("timeline of {payment}"),
@@ -189,7 +191,7 @@ async fn shown(store: &PgStore) -> Vec<(String, String)> {
         ));
         shown.push((
             format!("case of {payment}"),
-            comparable(&store.case(&id).await.unwrap()),
+            comparable(&store.load_support_case(&id).await.unwrap()),
         ));
     }
     shown
@@ -201,7 +203,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
         return;
     };
     citus
-        .run(library::text("reference/schema.sql").unwrap())
+        .run(library::sql_file_text("reference/schema.sql").unwrap())
         .await;
     citus.run(include_str!("../fixtures/clean.sql")).await;
     for number in 1..=16 {
@@ -233,7 +235,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
     for (before, now) in on_one_server.iter().zip(shown(&store).await) {
         assert_eq!(*before, now);
     }
-    assert_eq!(store.differences().await.unwrap(), [""; 0]);
+    assert_eq!(store.installed_schema_differences().await.unwrap(), [""; 0]);
 }
 
 /// A team's tables, distributed by tenant. They are larger than what the console lets Citus copy to one server.
@@ -287,7 +289,11 @@ async fn a_decision_is_stored_taken_and_closed() {
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.stuck.value().unwrap().len(), 5);
     assert_eq!(
-        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Stuck)
+            .unwrap()
+            .count
+            .lower_bound(),
         5
     );
 
@@ -310,16 +316,18 @@ async fn a_decision_is_stored_taken_and_closed() {
     assert_eq!(value(&mut citus.admin, unfinished).await, "5");
     let mut service = citus.login("service").connect().await.unwrap();
     let lock = "BEGIN; SELECT 1 FROM requests WHERE tenant = 'acme' AND token = 'a' FOR UPDATE";
-    sql::run(&mut service, lock).await.unwrap();
+    sql::execute_script(&mut service, lock).await.unwrap();
     assert_eq!(take(&mut service, "a").await, "taken");
-    sql::run(&mut service, &finish("a")).await.unwrap();
+    sql::execute_script(&mut service, &finish("a"))
+        .await
+        .unwrap();
     let close = "SELECT concat_ws(': ', c.outcome, c.why) FROM unstuck.recoverer_close(1, 'pod-1', 'finished', 'paid') c";
     let too_early = value(&mut service, close).await;
     assert!(
         too_early.starts_with("conflict") && too_early.contains("Commit"),
         "{too_early}"
     );
-    sql::run(&mut service, "COMMIT").await.unwrap();
+    sql::execute_script(&mut service, "COMMIT").await.unwrap();
     assert_eq!(value(&mut service, close).await, "done");
 
     // A write that changes no value still makes a decision out of date.
@@ -348,7 +356,7 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus
         .run("UPDATE requests SET lease_end = now() + interval '1 hour' WHERE token = 'd'")
         .await;
-    let outcome = store.act(armed).await;
+    let outcome = store.execute_guarded_change(armed).await;
     assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
     let live = "SELECT c.why FROM unstuck.target_of('acme', 'd', NULL) t, \
         unstuck.check_record(jsonb_build_object('version', t.version), t) c";
@@ -364,7 +372,7 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus
         .run("UPDATE charges SET order_no = 'order-e' WHERE id = 1000")
         .await;
-    let outcome = store.act(armed).await;
+    let outcome = store.execute_guarded_change(armed).await;
     assert!(
         matches!(&outcome, Outcome::Refused { why } if why.contains("already paid")),
         "{outcome:?}"
@@ -373,14 +381,14 @@ async fn a_decision_is_stored_taken_and_closed() {
         value(&mut citus.admin, "SELECT count(*) FROM unstuck.decision").await,
         "3"
     );
-    assert_eq!(store.differences().await.unwrap(), [""; 0]);
+    assert_eq!(store.installed_schema_differences().await.unwrap(), [""; 0]);
 
     // Without the worker nothing is counted.
-    citus.worker.kill9().unwrap();
+    citus.worker.kill_with_sigkill().unwrap();
     let away = store.poll().await.unwrap();
     assert!(
         away.signals
-            .unanswered()
+            .not_known_reason()
             .unwrap()
             .contains("tables is unreachable"),
         "{away:?}"

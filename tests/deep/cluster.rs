@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use demo::cluster::{
-    Cluster, ClusterError, ClusterOptions, ServerSource, SystemPrograms, is_bundled,
+    Cluster, ClusterError, ClusterOptions, PostgresBinarySearch, PostgresServerSource, is_bundled,
 };
 use sqlx::ConnectOptions;
 
@@ -45,8 +45,8 @@ async fn a_dead_parent_is_cleaned_up_after_by_the_supervisor() {
     let Some(directory) = cluster.directory() else {
         return;
     };
-    cluster.pause().await.unwrap(); // a frozen server must go, too
-    tokio::task::spawn_blocking(|| cluster.abandon())
+    cluster.freeze_server().await.unwrap(); // a frozen server must go, too
+    tokio::task::spawn_blocking(|| cluster.simulate_parent_process_crash())
         .await
         .unwrap()
         .unwrap();
@@ -66,7 +66,7 @@ async fn it_comes_back_after_a_kill_with_what_was_acknowledged() {
         .execute(&mut before)
         .await
         .unwrap();
-    cluster.kill9().unwrap();
+    cluster.kill_with_sigkill().unwrap();
     let begun = now();
     while sqlx::query("SELECT 1").execute(&mut before).await.is_ok() {
         // The process behind this connection notices the end of its server a moment later.
@@ -81,14 +81,14 @@ async fn it_comes_back_after_a_kill_with_what_was_acknowledged() {
         .execute(&mut after)
         .await
         .unwrap();
-    cluster.pause().await.unwrap();
+    cluster.freeze_server().await.unwrap();
     let frozen = sqlx::query("SELECT 1").execute(&mut after);
     assert!(
         tokio::time::timeout(std::time::Duration::from_millis(200), frozen)
             .await
             .is_err()
     );
-    cluster.resume().unwrap();
+    cluster.unfreeze_server().unwrap();
     assert_eq!(number(&database.admin_options()).await, 42);
 }
 
@@ -98,7 +98,7 @@ async fn with_the_systems_programs_hidden_the_bundled_server_runs_and_says_so() 
         return;
     }
     let hidden = ClusterOptions {
-        programs: SystemPrograms::Hidden,
+        programs: PostgresBinarySearch::Hidden,
         server_url: None,
         ..options()
     };
@@ -114,20 +114,23 @@ async fn with_the_systems_programs_hidden_the_bundled_server_runs_and_says_so() 
         .await,
         42
     );
-    assert!(matches!(cluster.source(), ServerSource::Bundled { .. }));
+    assert!(matches!(
+        cluster.server_source(),
+        PostgresServerSource::Bundled { .. }
+    ));
     assert!(
         cluster
-            .source()
+            .server_source()
             .to_string()
             .ends_with("(bundled, no server timeouts)")
     );
-    assert!(!cluster.source().has_server_timeouts());
+    assert!(!cluster.server_source().supports_server_timeouts());
 }
 
 #[tokio::test]
 async fn a_server_of_somebody_is_worked_on_only_in_databases_of_our_own() {
     let host = own().await;
-    let Some((port, password)) = host.loopback() else {
+    let Some((port, password)) = host.tcp_port_and_password() else {
         return;
     };
     let url = format!("postgres://postgres:{password}@127.0.0.1:{port}/postgres?sslmode=disable");
@@ -137,8 +140,14 @@ async fn a_server_of_somebody_is_worked_on_only_in_databases_of_our_own() {
     })
     .await
     .unwrap();
-    assert!(matches!(guest.source(), ServerSource::Server { .. }));
-    assert!(matches!(guest.kill9(), Err(ClusterError::NotOurs)));
+    assert!(matches!(
+        guest.server_source(),
+        PostgresServerSource::Server { .. }
+    ));
+    assert!(matches!(
+        guest.kill_with_sigkill(),
+        Err(ClusterError::NotOurs)
+    ));
     let mut database = guest.create_database("guest").await.unwrap();
     let login = database
         .create_login("guest", &["pg_read_all_data"])

@@ -3,8 +3,8 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
-use demo::world::World;
+use console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
+use demo::world::DemoEnvironment;
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
@@ -14,14 +14,14 @@ use crate::support::tape::still;
 use crate::support::team::{Team, ask, money, world};
 use crate::support::wire::Wire;
 
-async fn named(name: &str, seed: u64) -> World {
+async fn named(name: &str, seed: u64) -> DemoEnvironment {
     let world = world("oom-kill", seed).await;
     ask(
         &world,
         &format!("SELECT unstuck.set_environment('{name}', 'demo')"),
     )
     .await;
-    world.story().await.unwrap();
+    world.wait_until_incident_set_up().await.unwrap();
     world
 }
 
@@ -31,8 +31,8 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     let (eu, us) = tokio::join!(named("eu", 7), named("us", 7));
     let mute = TcpListener::bind("127.0.0.1:0").unwrap();
     let databases = [
-        ("us", us.console_url()),
-        ("eu", eu.console_url()),
+        ("us", us.operator_database_url()),
+        ("eu", eu.operator_database_url()),
         (
             "dead",
             with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
@@ -43,7 +43,7 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
         ),
     ];
     let team = Team::new(&us.provider_url(), &databases).await;
-    let records = us.reported().unwrap().records;
+    let records = us.incident_records_if_ready().unwrap().records;
     let all = money(records.iter().chain(&records));
 
     let mut console = team.console(&["-e", "eu,us,dead,mute", "--act"]).start();
@@ -73,10 +73,10 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     console.press(Key::Enter);
     step(&mut console, "Reason");
     console.type_text("the pod died after the charge\tINC-1\r");
-    step(&mut console, MORE_TO_TYPE);
+    step(&mut console, PHRASE_INCOMPLETE_HINT);
     let phrase = console.wait_for(r"\bus shop-\w+ \S+ [A-Z]{3} [\d.,]+");
     console.type_text(&phrase);
-    step(&mut console, PHRASE_MATCHES);
+    step(&mut console, PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
     console.wait_for("ok DONE");
     let open = "SELECT count(*) FROM idempotency_keys WHERE status = 'processing'";
@@ -150,7 +150,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     );
     let team = Team::new(
         &us.provider_url(),
-        &[("eu", hangs), ("us", us.console_url())],
+        &[("eu", hangs), ("us", us.operator_database_url())],
     )
     .await;
     let file = team.folder.path().join("unstuck.toml");
@@ -181,7 +181,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     console.wait_for("charges that may belong to eu");
 
     // Each of these would take an hour if it waited.
-    let first = us.reported().unwrap().records.remove(0);
+    let first = us.incident_records_if_ready().unwrap().records.remove(0);
     for command in [
         &["triage", &first.order][..],
         &["show", &first.scope, &first.key],
@@ -211,7 +211,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_without_a_response() {
-    let Some((port, _)) = shared().await.loopback() else {
+    let Some((port, _)) = shared().await.tcp_port_and_password() else {
         return;
     };
     let (eu, ap) = tokio::join!(world("calm", 7), named("ap", 8));
@@ -221,7 +221,7 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
         TcpListener::bind("127.0.0.1:0").unwrap(),
     );
     let far = ap
-        .console_url()
+        .operator_database_url()
         .replace(&format!(":{port}/"), &format!(":{}/", wire.port));
     let hangs = format!(
         "postgres://nobody@{}/none?connect_timeout=3600",
@@ -229,7 +229,11 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
     );
     let team = Team::new(
         &eu.provider_url(),
-        &[("eu", eu.console_url()), ("ap", far), ("us", hangs)],
+        &[
+            ("eu", eu.operator_database_url()),
+            ("ap", far),
+            ("us", hangs),
+        ],
     )
     .await;
     let levels = |args: &[&str]| {
@@ -248,9 +252,14 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_that_may_pay_an_order_of_another_database_is_never_refunded() {
     let world = world("payload-reuse", 7).await;
-    let paid = world.story().await.unwrap().records.remove(0);
+    let paid = world
+        .wait_until_incident_set_up()
+        .await
+        .unwrap()
+        .records
+        .remove(0);
     let databases = [
-        ("demo", world.console_url()),
+        ("demo", world.operator_database_url()),
         (
             "us",
             with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
@@ -272,7 +281,7 @@ async fn a_charge_that_may_pay_an_order_of_another_database_is_never_refunded() 
     };
     assert_eq!(verdict(), ("charged_once".to_owned(), 0));
     world
-        .provider()
+        .provider_control()
         .create_orphan_charge(&paid.order, paid.amount, paid.currency);
     assert_eq!(verdict(), ("not_known".to_owned(), 0));
     std::fs::write(

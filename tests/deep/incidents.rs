@@ -31,7 +31,7 @@ macro_rules! incidents {
         #[test]
         fn every_incident_has_a_test() {
             let tested = [$(stringify!($incident).replace('_', "-")),+];
-            let all: Vec<_> = demo::incident::ALL.iter().map(|incident| incident.name).collect();
+            let all: Vec<_> = demo::incident::ALL_INCIDENTS.iter().map(|incident| incident.name).collect();
             assert_eq!(all, tested);
         }
     };

@@ -1,6 +1,6 @@
 //! Every pair of keys on every screen, in every dialog: nothing changes past the guard.
 
-use console::keys::key::{Chord, every_key};
+use console::keys::key::{Chord, all_key_chords};
 use console::keys::keymap::KEYMAP;
 
 use crate::support::console::Console;
@@ -8,9 +8,17 @@ use crate::support::console::Console;
 /// Keys that differ: every bound one, and of the unbound ones, which are all alike, a letter, a digit and a chord.
 fn keys_that_differ() -> Vec<Chord> {
     let bound = |chord: &Chord| KEYMAP.iter().any(|b| b.chords.contains(chord));
-    every_key()
+    all_key_chords()
         .into_iter()
-        .filter(|c| bound(c) || [Chord::char('w'), Chord::char('9'), Chord::ctrl('e')].contains(c))
+        .filter(|c| {
+            bound(c)
+                || [
+                    Chord::from_char('w'),
+                    Chord::from_char('9'),
+                    Chord::ctrl('e'),
+                ]
+                .contains(c)
+        })
         .collect()
 }
 
@@ -30,7 +38,7 @@ fn no_pair_changes_anything(places: &[&str]) {
                 // `l` and `L` ask the provider, and Enter does on the menu's first entry: that only reads.
                 let asks = [first, second]
                     .into_iter()
-                    .any(|key| [Chord::char('l'), Chord::char('L')].contains(key))
+                    .any(|key| [Chord::from_char('l'), Chord::from_char('L')].contains(key))
                     || [first, second].iter().any(|key| key.to_string() == "Enter")
                         && (place.ends_with('a') || first.to_string() == "a");
                 assert!(console.lookups == 0 || asks, "{place:?} {first} {second}");

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use console::texts::DATABASE_LOST;
+use console::texts::DATABASE_LOST_BANNER;
 use demo::incident;
-use demo::world::{World, WorldOptions};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use nix::sys::signal::Signal;
 
 use crate::support::cluster::own;
@@ -17,7 +17,7 @@ use crate::support::pty::{Ended, Pty};
 /// Says LOST, keeps the last picture and says of when it is, and says why nothing can be done.
 #[track_caller]
 fn says_what_it_knows(pty: &mut Pty) {
-    pty.wait_for(DATABASE_LOST);
+    pty.wait_for(DATABASE_LOST_BANNER);
     pty.wait_for(r"as of \d\d:\d\d:\d\dZ");
     assert!(
         ["3 Unkn 1", "3 Unknown 1"]
@@ -42,32 +42,38 @@ async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
         return;
     }
     let _log = LogGuard::over(&cluster);
-    let story = incident::find("oom-kill").expect("the story");
-    let world = World::start_in(&cluster, WorldOptions::quiet(Some(story)))
+    let story = incident::find_incident_by_name("oom-kill").expect("the story");
+    let world = DemoEnvironment::start_on_cluster(
+        &cluster,
+        DemoEnvironmentOptions::without_traffic(Some(story)),
+    )
+    .await
+    .expect("a world");
+    world
+        .wait_until_incident_set_up()
         .await
-        .expect("a world");
-    world.story().await.expect("the story was told");
+        .expect("the story was told");
     let mut pty = Launch::unstuck(&[])
-        .env("UNSTUCK_DATABASE_URL", world.console_url())
+        .env("UNSTUCK_DATABASE_URL", world.operator_database_url())
         .start();
     pty.wait_for("3 Unkn(own)? 1");
     pty.wait_for(r"data \d s old");
 
-    cluster.kill9().expect("a server of ours");
+    cluster.kill_with_sigkill().expect("a server of ours");
     says_what_it_knows(&mut pty);
     cluster.restart().await.expect("the server comes back");
     pty.wait_for(r"data \d s old");
-    pty.wait_gone(DATABASE_LOST);
+    pty.wait_gone(DATABASE_LOST_BANNER);
 
-    cluster.pause().await.expect("a server of ours");
+    cluster.freeze_server().await.expect("a server of ours");
     says_what_it_knows(&mut pty);
     // The screen is alive all the while.
     let written = pty.bytes_written();
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert!(pty.bytes_written() > written, "its clock goes on");
-    cluster.resume().expect("a server of ours");
+    cluster.unfreeze_server().expect("a server of ours");
     pty.wait_for(r"data \d s old");
-    pty.wait_gone(DATABASE_LOST);
+    pty.wait_gone(DATABASE_LOST_BANNER);
 
     pty.signal(Signal::SIGTERM);
     assert_eq!(pty.wait_exit(), Ended::Code(0));

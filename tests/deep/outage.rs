@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use console::texts::NOTHING_SENT;
-use console::world::latest_poll::Freshness;
-use console::{Acting, Model, Msg, update};
+use console::texts::NOTHING_SENT_NOTICE;
+use console::world::latest_poll::DataFreshness;
+use console::{Model, Msg, WriteMode, update};
 use engine::clock;
 use guard::action::Request;
 use monitor::snapshot::Signal;
@@ -27,7 +27,7 @@ const LOCK_HELD: &str = "session holds a lock";
 /// The console without its terminal: the real poller and store, the real model and view.
 struct Screen {
     model: Model,
-    polling: poll::Polling,
+    polling: poll::PollerHandle,
     answers: mpsc::Receiver<Msg>,
 }
 
@@ -36,12 +36,12 @@ impl Screen {
         let login = scene.login("kim").await;
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
         let (output, answers) = mpsc::channel(64);
-        let polling = poll::start(
+        let polling = poll::start_polling(
             engine::observer::Observer::without_sources(store),
             Seconds(1),
             output,
         );
-        let mut setup = scenario::setup(scenario::look("dark"), Acting::On);
+        let mut setup = scenario::setup(scenario::look("dark"), WriteMode::On);
         setup.poll_every = Seconds(1);
         Self {
             model: Model::new(setup),
@@ -55,8 +55,8 @@ impl Screen {
         rendered::words(&rendered::draw(&self.model, 80, 24, clock::now()))
     }
 
-    fn freshness(&self) -> Freshness {
-        self.model.world.freshness(clock::now())
+    fn freshness(&self) -> DataFreshness {
+        self.model.world.data_freshness(clock::now())
     }
 
     /// Takes what comes until the model is as wanted, drawing a frame after everything.
@@ -94,8 +94,10 @@ impl Screen {
 
     async fn until_fresh(&mut self) {
         self.until("fresh", |model| {
-            matches!(model.world.freshness(clock::now()), Freshness::Fresh(_))
-                && model.world.latest_poll.failures() == 0
+            matches!(
+                model.world.data_freshness(clock::now()),
+                DataFreshness::Fresh(_)
+            ) && model.world.latest_poll.consecutive_failures() == 0
         })
         .await;
     }
@@ -103,35 +105,38 @@ impl Screen {
     /// What the database allows is looked at after the first numbers.
     async fn until_ready_to_act(&mut self) {
         self.until("ready to act", |model| {
-            model.world.why_not(Request::Resume, clock::now()).is_none()
+            model
+                .world
+                .action_blocked_reason(Request::Resume, clock::now())
+                .is_none()
         })
         .await;
     }
 
     /// The banner stands two failed polls after the first, over the picture of before.
     async fn until_lost(&mut self) {
-        let before = self.model.world.latest_poll.as_of();
+        let before = self.model.world.latest_poll.as_of_time_label();
         let mut failures = 0;
-        while !matches!(self.freshness(), Freshness::Lost(_)) {
+        while !matches!(self.freshness(), DataFreshness::Lost(_)) {
             assert!(
                 failures < 2,
                 "two polls failed and no banner:\n{}",
                 self.rendered()
             );
-            let seen = self.model.world.latest_poll.failures();
+            let seen = self.model.world.latest_poll.consecutive_failures();
             self.until("another poll", |model| {
-                model.world.latest_poll.failures() != seen
-                    || model.world.latest_poll.as_of() != before
+                model.world.latest_poll.consecutive_failures() != seen
+                    || model.world.latest_poll.as_of_time_label() != before
             })
             .await;
-            failures = self.model.world.latest_poll.failures();
+            failures = self.model.world.latest_poll.consecutive_failures();
             if failures == 0 {
                 // A poll that was under way still came through.
                 return Box::pin(self.until_lost()).await;
             }
         }
         assert_eq!(
-            self.model.world.latest_poll.as_of(),
+            self.model.world.latest_poll.as_of_time_label(),
             before,
             "the last picture is kept"
         );
@@ -147,14 +152,16 @@ impl Screen {
         let why = self
             .model
             .world
-            .why_not(Request::Resume, clock::now())
+            .action_blocked_reason(Request::Resume, clock::now())
             .expect("actions are off");
         assert!(
             why.contains("Actions are off: the database does not respond"),
             "{why}"
         );
         assert_eq!(
-            self.model.world.why_not(Request::LookUp, clock::now()),
+            self.model
+                .world
+                .action_blocked_reason(Request::LookUp, clock::now()),
             Some(why)
         );
     }
@@ -166,7 +173,7 @@ fn stuck(model: &Model) -> Option<u64> {
         .latest_poll
         .snapshot()?
         .signal_count(Signal::Stuck)
-        .map(|pulse| pulse.count.least())
+        .map(|pulse| pulse.count.lower_bound())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -186,7 +193,7 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
         .until("two stuck", |model| stuck(model) == Some(2))
         .await;
     screen.until_ready_to_act().await;
-    cluster.kill9().unwrap();
+    cluster.kill_with_sigkill().unwrap();
     screen.until_lost().await;
     assert_eq!(
         stuck(&screen.model),
@@ -194,10 +201,10 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
         "what was known is still shown"
     );
     // Still gone two polls later: still there, nothing queued, nothing given up.
-    let failures = screen.model.world.latest_poll.failures();
+    let failures = screen.model.world.latest_poll.consecutive_failures();
     screen
         .until("two more failures", |model| {
-            model.world.latest_poll.failures() >= failures + 2
+            model.world.latest_poll.consecutive_failures() >= failures + 2
         })
         .await;
     assert!(screen.model.world.latest_poll.next_try.is_some());
@@ -213,7 +220,10 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
     assert_eq!(
         (
             stuck(&screen.model),
-            screen.model.world.why_not(Request::Resume, clock::now())
+            screen
+                .model
+                .world
+                .action_blocked_reason(Request::Resume, clock::now())
         ),
         (Some(2), None)
     );
@@ -227,11 +237,12 @@ async fn connections_that_are_cut_are_made_again() {
     screen.until_fresh().await;
     let cut = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     for _ in 0..3 {
-        let before = screen.model.world.latest_poll.as_of();
+        let before = screen.model.world.latest_poll.as_of_time_label();
         scene.until_cut(cut).await;
         screen
             .until("a failed poll or a new one", |model| {
-                model.world.latest_poll.failures() > 0 || model.world.latest_poll.as_of() != before
+                model.world.latest_poll.consecutive_failures() > 0
+                    || model.world.latest_poll.as_of_time_label() != before
             })
             .await;
         screen.until_fresh().await;
@@ -245,7 +256,10 @@ async fn connections_that_are_cut_are_made_again() {
     scene.until_cut(cut).await;
     screen
         .until("lost", |model| {
-            matches!(model.world.freshness(clock::now()), Freshness::Lost(_))
+            matches!(
+                model.world.data_freshness(clock::now()),
+                DataFreshness::Lost(_)
+            )
         })
         .await;
     screen.until_lost().await;
@@ -282,27 +296,27 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
                 .world
                 .latest_poll
                 .snapshot()
-                .is_some_and(|s| s.signals.why_not().is_some())
+                .is_some_and(|s| s.signals.missing_value_reason().is_some())
         })
         .await;
     // A few polls more, all of which come back.
-    let before = screen.model.world.latest_poll.as_of();
+    let before = screen.model.world.latest_poll.as_of_time_label();
     screen
         .until("the next picture", |model| {
-            model.world.latest_poll.as_of() != before
+            model.world.latest_poll.as_of_time_label() != before
         })
         .await;
     let snapshot = screen.model.world.latest_poll.snapshot().unwrap();
     let why = snapshot
         .stuck
-        .why_not()
+        .missing_value_reason()
         .expect("the list of the locked table")
         .to_owned();
     assert!(why.contains(LOCK_HELD), "{why}");
     assert_eq!(
         (
-            snapshot.rates.why_not(),
-            screen.model.world.latest_poll.failures()
+            snapshot.rates.missing_value_reason(),
+            screen.model.world.latest_poll.consecutive_failures()
         ),
         (None, 0),
         "the rest is known"
@@ -311,7 +325,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     assert!(rendered.contains("NOT KNOWN"), "{rendered}");
     assert!(matches!(
         screen.freshness(),
-        Freshness::Fresh(_) | Freshness::Ageing(_)
+        DataFreshness::Fresh(_) | DataFreshness::Ageing(_)
     ));
     locked.rollback().await.unwrap();
     screen
@@ -362,7 +376,7 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
     scene.until_cut(cut).await;
     tokio::task::block_in_place(|| pty.wait_for(r"data \d s old"));
     // A table is locked: its panels are not known, the rest goes on.
-    if cluster.source().has_server_timeouts() {
+    if cluster.server_source().supports_server_timeouts() {
         let mut locker = scene.admin().await;
         let mut locked = locker.begin().await.unwrap();
         locked
@@ -375,7 +389,7 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
         tokio::task::block_in_place(|| pty.wait_for("2 Stuck 2"));
     }
     // The server is killed in the middle of it, stays away for a while, and is there again.
-    cluster.kill9().unwrap();
+    cluster.kill_with_sigkill().unwrap();
     tokio::task::block_in_place(|| away(&mut pty));
     cluster.restart().await.unwrap();
     tokio::task::block_in_place(|| {
@@ -384,7 +398,7 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
         pty.press(Key::Char('2'));
         pty.wait_for(r"\[2 Stuck 2");
         pty.press(Key::Char('a'));
-        pty.wait_for(NOTHING_SENT);
+        pty.wait_for(NOTHING_SENT_NOTICE);
         assert!(
             !pty.screen().to_lowercase().contains("actions are off"),
             "{}",

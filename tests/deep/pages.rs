@@ -46,7 +46,7 @@ fn commands() -> Vec<String> {
 async fn every_command_of_the_pages_runs() {
     let (eu, us) = tokio::join!(world("tight-fingerprint", 7), world("calm", 8));
     for (world, name) in [(&eu, "eu"), (&us, "us")] {
-        world.story().await.unwrap();
+        world.wait_until_incident_set_up().await.unwrap();
         ask(
             world,
             &format!("SELECT unstuck.set_environment('{name}', 'demo')"),
@@ -61,7 +61,10 @@ async fn every_command_of_the_pages_runs() {
     .await;
     let team = Team::new(
         &eu.provider_url(),
-        &[("eu", eu.console_url()), ("us", us.console_url())],
+        &[
+            ("eu", eu.operator_database_url()),
+            ("us", us.operator_database_url()),
+        ],
     )
     .await;
     let report = format!("{ROOT}/tests/fixtures/reports/stripe-monday-tuesday.csv");
@@ -76,11 +79,11 @@ async fn every_command_of_the_pages_runs() {
         let words: Vec<&str> = words.iter().skip(1).map(String::as_str).collect();
         let mut launch = place.at_home(team.console(&words));
         if let ["init" | "install" | "uninstall", ..] = words[..] {
-            let owner = spare.admin_options().to_url_lossy().to_string();
+            let owner = spare.admin_connect_options().to_url_lossy().to_string();
             launch = launch
                 .folder(empty.path())
                 .env("UNSTUCK_INSTALL_DATABASE_URL", owner);
-            launch = launch.env("UNSTUCK_DATABASE_URL", spare.console_url());
+            launch = launch.env("UNSTUCK_DATABASE_URL", spare.operator_database_url());
         }
         let mut terminal = launch.start();
         if words == ["init"] {
@@ -115,9 +118,9 @@ async fn promtool_takes_the_metrics_and_the_alerts() {
     };
     assert!(rules.status.success(), "{rules:?}");
     let world = world("slow-provider", 7).await;
-    world.story().await.unwrap();
+    world.wait_until_incident_set_up().await.unwrap();
     let databases = [
-        ("demo", world.console_url()),
+        ("demo", world.operator_database_url()),
         (
             "dead",
             with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),

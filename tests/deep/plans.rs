@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use demo::sql;
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Installed, Profile};
+use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use sqlx::{AssertSqlSafe, PgConnection};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -14,7 +14,7 @@ use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};
 
 async fn plan(admin: &mut PgConnection, statement: &str, given: &str) -> String {
-    sql::run(
+    sql::execute_script(
         admin,
         &format!("SET random_page_cost = 1.1; PREPARE asked AS {statement}"),
     )
@@ -23,7 +23,9 @@ async fn plan(admin: &mut PgConnection, statement: &str, given: &str) -> String 
     let explain = sqlx::query_scalar(AssertSqlSafe(format!("EXPLAIN EXECUTE asked({given})")))
         .persistent(false);
     let lines: Vec<String> = explain.fetch_all(&mut *admin).await.unwrap();
-    sql::run(admin, "DEALLOCATE asked").await.unwrap();
+    sql::execute_script(admin, "DEALLOCATE asked")
+        .await
+        .unwrap();
     let whole = lines
         .iter()
         .any(|line| line.contains("Seq Scan on") && !line.contains("Seq Scan on pg_"));
@@ -43,7 +45,9 @@ async fn every_shape_uses_the_indexes_that_init_names() {
         let doctor = shop.place.run(&["doctor", "--verbose"]).output;
         for statement in named {
             assert!(doctor.contains(statement), "{name}: {doctor}");
-            sql::run(&mut shop.admin, statement).await.unwrap();
+            sql::execute_script(&mut shop.admin, statement)
+                .await
+                .unwrap();
         }
         let mut options = StoreOptions::new(shop.database.admin_options());
         let text = std::fs::read_to_string(shop.place.path().join("unstuck.toml")).unwrap();
@@ -91,7 +95,10 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
     ground
         .run("ANALYZE; SET plan_cache_mode = force_generic_plan")
         .await;
-    let profile = Profile::of(&mapping::built_in::schema(), Installed::No);
+    let profile = QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::No,
+    );
     let queries = [
         (
             NamedQuery::Pulse,
@@ -103,7 +110,8 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
         (NamedQuery::Offenders, "ix_requests_refused"),
         (NamedQuery::Rates, "api_requests_pkey"),
     ];
-    let queries = queries.map(|(query, indexes)| (profile.query(query).unwrap(), indexes));
+    let queries =
+        queries.map(|(query, indexes)| (profile.query_statement(query).unwrap(), indexes));
     for (checked, indexes) in queries
         .into_iter()
         .chain(profile.rules.iter().map(|rule| (&rule.checked, "ix_")))
@@ -111,7 +119,7 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
         let plan = plan(
             &mut ground.admin,
             checked.sql(),
-            &vec!["NULL"; checked.parameters().into()].join(", "),
+            &vec!["NULL"; checked.parameter_count().into()].join(", "),
         )
         .await;
         assert!(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use demo::cluster::{Cluster, ClusterOptions, SystemPrograms};
+use demo::cluster::{Cluster, ClusterOptions, PostgresBinarySearch};
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
 use store::postgres::PgStore;
@@ -16,7 +16,7 @@ use crate::support::store::{Ground, Tables};
 fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
     snapshot
         .signal_count(signal)
-        .map(|pulse| pulse.count.least())
+        .map(|pulse| pulse.count.lower_bound())
 }
 
 const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
@@ -25,7 +25,7 @@ const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
 async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connection() {
     // Only the bundled server has no time-outs of its own: there our own deadline has to do it.
     let bundled = ClusterOptions {
-        programs: SystemPrograms::Hidden,
+        programs: PostgresBinarySearch::Hidden,
         server_url: None,
         ..cluster::options()
     };
@@ -44,7 +44,7 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connecti
         .execute(&mut other)
         .await
         .unwrap();
-    let found = store.find(&SearchTerm::Id("x".to_owned())).await;
+    let found = store.search_payments(&SearchTerm::Id("x".to_owned())).await;
     assert!(
         matches!(found, Err(StoreError::TimedOut { .. })),
         "{found:?}"
@@ -112,7 +112,7 @@ async fn a_frozen_server_costs_a_poll_its_time_and_no_more() {
             break;
         }
     }
-    cluster.pause().await.unwrap();
+    cluster.freeze_server().await.unwrap();
     let frozen = store.poll().await;
     assert!(
         matches!(frozen, Err(StoreError::TimedOut { .. })),
@@ -123,7 +123,7 @@ async fn a_frozen_server_costs_a_poll_its_time_and_no_more() {
         matches!(still, Err(StoreError::Unreachable { .. })),
         "{still:?}"
     );
-    cluster.resume().unwrap();
+    cluster.unfreeze_server().unwrap();
     let mut back = store.poll().await;
     for _ in 0..20 {
         if back.is_ok() {
@@ -140,7 +140,7 @@ async fn a_server_killed_and_restarted_is_found_again() {
     let ground = Ground::on_cluster(&cluster, Tables::Plain).await;
     let store = ground.store();
     store.poll().await.unwrap();
-    cluster.kill9().unwrap();
+    cluster.kill_with_sigkill().unwrap();
     assert!(matches!(
         store.poll().await,
         Err(StoreError::Unreachable { .. })

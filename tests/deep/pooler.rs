@@ -8,15 +8,15 @@ use std::process::{Child, Command, Stdio};
 use demo::cluster::Cluster;
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::log::RefusedEvent;
+use guard::log::RefusedActionEvent;
 use monitor::snapshot::Signal;
 use nix::sys::signal::Signal::{SIGUSR1, SIGUSR2};
 use payments::ids::{Operator, RecordId};
-use pgconnect::Address;
+use pgconnect::PgConnectionSettings;
 use secrecy::SecretString;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, Row as _};
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
@@ -48,7 +48,7 @@ impl Pooler {
              unix_socket_dir =\nauth_type = trust\nauth_file = {}\npool_mode = {mode}\ndefault_pool_size = 1\n\
              server_reset_query =\n",
             sockets.display(),
-            cluster.loopback().unwrap().0,
+            cluster.tcp_port_and_password().unwrap().0,
             users.display()
         );
         let file = sockets.join("pgbouncer.ini");
@@ -125,7 +125,9 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
         "postgres://{user}@127.0.0.1:{}/{name}",
         pooler.port
     ));
-    let mut options = StoreOptions::at(Address::read(Some(&address), &|_| None).unwrap());
+    let mut options = StoreOptions::from_address(
+        PgConnectionSettings::parse_with_environment(Some(&address), &|_| None).unwrap(),
+    );
     options.policy = policy();
     options.environment = Some(demo());
     let store = PgStore::new(options);
@@ -134,20 +136,23 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
         assert_eq!(
             snapshot
                 .signal_count(Signal::Stuck)
-                .map(|pulse| pulse.count.least()),
+                .map(|pulse| pulse.count.lower_bound()),
             Some(2)
         );
-        while store.run_background().await.unwrap() != Background::Idle {}
+        while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     }
-    assert_eq!(store.facts().unwrap().off, Vec::new());
-    assert_eq!(store.facts().unwrap().read_only, None);
-    let event = RefusedEvent {
+    assert_eq!(store.cached_server_info().unwrap().off, Vec::new());
+    assert_eq!(store.cached_server_info().unwrap().read_only, None);
+    let event = RefusedActionEvent {
         operator: Operator::new("kim"),
         environment: "demo".to_owned(),
         what: "typed: rm".to_owned(),
         target: None,
     };
-    store.refused(&event).await.expect("a guarded call");
+    store
+        .log_refused_command(&event)
+        .await
+        .expect("a guarded call");
 
     let row = other.fetch_one("EXECUTE sqlx_s_2").await.unwrap();
     assert_eq!(
@@ -174,13 +179,13 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
             "postgres://{user}@127.0.0.1:{}/{name}",
             pooler.port
         ));
-        let store = PgStore::new(StoreOptions::at(
-            Address::read(Some(&address), &|_| None).unwrap(),
+        let store = PgStore::new(StoreOptions::from_address(
+            PgConnectionSettings::parse_with_environment(Some(&address), &|_| None).unwrap(),
         ));
         let back = || {
             until(&store, |seen| {
                 seen.signal_count(Signal::Stuck)
-                    .is_some_and(|pulse| pulse.count.least() == 2)
+                    .is_some_and(|pulse| pulse.count.lower_bound() == 2)
             })
         };
         back().await;

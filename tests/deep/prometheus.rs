@@ -36,7 +36,7 @@ fn history() -> String {
     text + "# EOF\n"
 }
 
-/// A server that holds [`history`] and scrapes nothing. On drop, it is stopped.
+/// A server that holds [`navigate_history`] and scrapes nothing. On drop, it is stopped.
 struct Server {
     process: Child,
     url: String,
@@ -115,7 +115,7 @@ async fn check_counts_the_responses_that_prometheus_holds() {
         if found["state"] == "known" {
             break;
         }
-        clock::pause(Duration::from_millis(500)).await;
+        clock::sleep_for(Duration::from_millis(500)).await;
         found = server.check(&ground, counter);
     }
     assert_eq!(found["409"], 40, "{found}");

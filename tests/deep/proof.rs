@@ -31,7 +31,7 @@ async fn a_person_at_the_real_binary_leaves_only_what_they_may() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().charges(&stuck.order).len(), 1);
+    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 1);
     assert!(
         scene
             .payments(&stuck.order)

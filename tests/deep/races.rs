@@ -9,7 +9,7 @@ mod two_hundred;
 
 use std::time::Duration;
 
-use demo::service::{Recoverer, ServiceOptions};
+use demo::service::{RecoveryWorkerMode, ServiceOptions};
 use guard::action::Request;
 use guard::log::Outcome;
 use serde_json::json;
@@ -29,7 +29,7 @@ fn is_no(outcome: &Outcome) -> bool {
 
 /// One charge at the provider, one payment row with it, one announcement, one edge into SUCCEEDED.
 pub async fn paid_once(scene: &Scene, stuck: &Stuck) {
-    let charges = scene.desk().charges(&stuck.order);
+    let charges = scene.desk().list_order_charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{stuck:?}: {charges:?}");
     assert_eq!(
         scene.payments(&stuck.order).await,
@@ -220,7 +220,7 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
     let mut scene = Scene::open(
         "the recoverer",
         ServiceOptions {
-            recoverer: Recoverer::On,
+            recoverer: RecoveryWorkerMode::On,
             ..by_hand()
         },
     )
@@ -283,7 +283,11 @@ async fn closing_an_intent_and_its_change_at_the_same_moment() {
     let (mut done, mut closed) = (0, 0);
     for (round, stuck) in records.iter().enumerate() {
         let armed = kim.ready(stuck).await;
-        let order = intended(&mut changing, serde_json::to_value(armed.order()).unwrap()).await;
+        let order = intended(
+            &mut changing,
+            serde_json::to_value(armed.database_command()).unwrap(),
+        )
+        .await;
         let close = json!({ "intent": order["intent"], "operator": "kim" });
         let late = |when: bool| tokio::time::sleep(Duration::from_millis(if when { 3 } else { 0 }));
         let change = async {

@@ -48,7 +48,7 @@ impl Described {
         let made = MADE
             .replace("{rows}", &rows.to_string())
             .replace("{late}", &late.to_string());
-        sql::run(&mut admin, &format!("{made}; {shape}; ANALYZE"))
+        sql::execute_script(&mut admin, &format!("{made}; {shape}; ANALYZE"))
             .await
             .unwrap_or_else(|why| panic!("{why}: {shape}"));
         let url = database.login_options(&login).to_url_lossy().to_string();

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use console::texts::{MORE_TO_TYPE, NEEDS_APPROVAL, NOTHING_SENT, PHRASE_MATCHES};
-use demo::provider::{Answer, ChargeScript};
-use demo::service::{Recoverer, ServiceOptions};
+use console::texts::{
+    NEEDS_APPROVAL_NOTICE, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT,
+};
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
+use demo::service::{RecoveryWorkerMode, ServiceOptions};
 use regex::Regex;
 
 use crate::support::cluster::shared;
@@ -26,10 +28,10 @@ struct Two {
 }
 
 impl Two {
-    async fn new(purpose: &str, fate: ChargeScript, limits: &[(&str, i64)]) -> Option<Self> {
+    async fn new(purpose: &str, fate: MockChargeBehaviour, limits: &[(&str, i64)]) -> Option<Self> {
         // Nobody takes up what is handed back: this is about the two people.
         let options = ServiceOptions {
-            recoverer: Recoverer::Down { why: "not needed" },
+            recoverer: RecoveryWorkerMode::Down { why: "not needed" },
             ..by_hand()
         };
         let mut scene = Scene::open(purpose, options).await;
@@ -67,10 +69,10 @@ impl Two {
         })
     }
 
-    fn adopting() -> ChargeScript {
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+    fn adopting() -> MockChargeBehaviour {
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         }
     }
 }
@@ -78,9 +80,9 @@ impl Two {
 #[track_caller]
 fn look_up(pty: &mut Pty) {
     pty.press(Key::Char('a'));
-    step(pty, NOTHING_SENT);
+    step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('l'));
-    step(pty, console::texts::LOOKED_UP);
+    step(pty, console::texts::LOOK_UP_DONE_NOTICE_PREFIX);
 }
 
 #[track_caller]
@@ -95,7 +97,7 @@ fn open_the_record(pty: &mut Pty, order: &str) {
 #[track_caller]
 fn resume(pty: &mut Pty, shows: &str) {
     pty.press(Key::Char('a'));
-    step(pty, NOTHING_SENT);
+    step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('r'));
     step(pty, shows);
 }
@@ -103,7 +105,7 @@ fn resume(pty: &mut Pty, shows: &str) {
 /// From the plan to the request that is stored; the beginning of the plan's hash.
 #[track_caller]
 fn ask(pty: &mut Pty) -> String {
-    resume(pty, NEEDS_APPROVAL);
+    resume(pty, NEEDS_APPROVAL_NOTICE);
     pty.press(Key::Enter);
     step(pty, "at least 15 needed");
     pty.type_text("the pod died after the charge");
@@ -131,7 +133,7 @@ fn ask(pty: &mut Pty) -> String {
 /// Types what the step asks for, and sends it.
 #[track_caller]
 fn confirm(pty: &mut Pty, pattern: &str) {
-    step(pty, MORE_TO_TYPE);
+    step(pty, PHRASE_INCOMPLETE_HINT);
     let regex = Regex::new(pattern).expect("a pattern");
     let phrase = regex
         .find(&pty.screen())
@@ -139,7 +141,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, PHRASE_MATCHES);
+    step(pty, PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 }
 
@@ -222,7 +224,7 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().charges(&stuck.order).len(), 1);
+    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 1);
     assert!(
         scene
             .payments(&stuck.order)
@@ -248,9 +250,9 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_retry_request_is_asked_for_approved_and_stored() {
-    let fate = ChargeScript {
-        answer: Answer::NeverArrived,
-        ..ChargeScript::default()
+    let fate = MockChargeBehaviour {
+        answer: ChargeResponseDelivery::NeverArrived,
+        ..MockChargeBehaviour::default()
     };
     let limits = [("absence_gap_s", 1), ("settle_s", 0)];
     let Some(two) = Two::new("a service retry", fate, &limits).await else {
@@ -300,7 +302,7 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
     .await
     .unwrap();
     assert_eq!(
-        scene.desk().charges(&stuck.order).len(),
+        scene.desk().list_order_charges(&stuck.order).len(),
         0,
         "the console charges nothing"
     );

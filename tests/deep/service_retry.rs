@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-use console::texts::{DATABASE_LOST, MORE_TO_TYPE, NEEDS_APPROVAL, NOTHING_SENT, PHRASE_MATCHES};
-use demo::service::{Recoverer, ServiceOptions};
+use console::texts::{
+    DATABASE_LOST_BANNER, NEEDS_APPROVAL_NOTICE, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT,
+    PHRASE_MATCHES_HINT,
+};
+use demo::service::{RecoveryWorkerMode, ServiceOptions};
 use nix::sys::signal::Signal;
 use regex::Regex;
 
@@ -19,7 +22,7 @@ use crate::support::seat::{Seat, step};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_answers_and_a_colleague_withdraws_it() {
-    let down = Recoverer::Down {
+    let down = RecoveryWorkerMode::Down {
         why: "the node is drained",
     };
     let options = ServiceOptions {
@@ -49,7 +52,7 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
         pty.wait_for(r"! NOT CLAIMED +hb_1 was released for retry \d+m?\d*s ago by kim\. No recoverer has claimed");
         pty.wait_for(r"not running: the node is drained\.\s+Call\s+platform-team");
         pty.press(Key::Char('a'));
-        step(&mut pty, NOTHING_SENT);
+        step(&mut pty, NOTHING_SENT_NOTICE);
         pty.wait_for(r"(?s)because: .*retry at \d\d:\d\d:\d\dZ \(hb_1\).*charging");
         pty.press(Key::Char('w'));
         step(&mut pty, "withdraw hb_1: no recoverer can claim it");
@@ -67,7 +70,7 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().charges(&stuck.order).len(), 0);
+    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 0);
     assert_eq!(
         scene
             .number("SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn'")
@@ -89,15 +92,15 @@ fn leave(mut pty: Pty) {
 #[track_caller]
 fn look_up(pty: &mut Pty) {
     pty.press(Key::Char('a'));
-    step(pty, NOTHING_SENT);
+    step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('l'));
-    step(pty, console::texts::LOOKED_UP);
+    step(pty, console::texts::LOOK_UP_DONE_NOTICE_PREFIX);
 }
 
 /// Types what the step asks for, and sends it.
 #[track_caller]
 fn confirm(pty: &mut Pty, pattern: &str) {
-    step(pty, MORE_TO_TYPE);
+    step(pty, PHRASE_INCOMPLETE_HINT);
     let regex = Regex::new(pattern).expect("a pattern");
     let phrase = regex
         .find(&pty.screen())
@@ -105,7 +108,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, PHRASE_MATCHES);
+    step(pty, PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 }
 
@@ -186,9 +189,9 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
         std::thread::sleep(Duration::from_secs(1));
     }
     first.press(Key::Char('a'));
-    step(&mut first, NOTHING_SENT);
+    step(&mut first, NOTHING_SENT_NOTICE);
     first.press(Key::Char('r'));
-    step(&mut first, NEEDS_APPROVAL);
+    step(&mut first, NEEDS_APPROVAL_NOTICE);
     first.press(Key::Enter);
     step(&mut first, "at least 15 needed");
     first.type_text("two look-ups found nothing");
@@ -226,7 +229,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     look_up(&mut first);
     first.wait_for("NEXT");
     first.press(Key::Char('a'));
-    step(&mut first, NOTHING_SENT);
+    step(&mut first, NOTHING_SENT_NOTICE);
     first.press(Key::Char('r'));
     step(&mut first, r"ok ap_\d+ approved by second");
     first.press(Key::Enter);
@@ -253,7 +256,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.wait_for(r"\[1 Overview\]");
     first.press(Key::Char('q'));
     assert_eq!(first.wait_exit(), Ended::Code(0), "{}", first.screen());
-    second.wait_for(DATABASE_LOST);
+    second.wait_for(DATABASE_LOST_BANNER);
     second.signal(Signal::SIGTERM);
     second.wait_exit();
     place.assert_nothing_left();

@@ -8,9 +8,9 @@ use demo::sql;
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan_line::PlanLine;
-use guard::server::DisabledReason;
+use guard::server::QueryDisabledReason;
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Installed, Profile};
+use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use mapping::statement::Checked;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
@@ -20,7 +20,7 @@ use sqlx::{
     AssertSqlSafe, ConnectOptions as _, Executor as _, SqlSafeStr as _, Statement as _,
     TypeInfo as _,
 };
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -60,7 +60,7 @@ async fn spread(ground: &mut Ground) -> [Cluster; 2] {
     for (nth, shard) in shards.iter().enumerate() {
         let (host, port) = (
             shard.directory().unwrap().join("s").display().to_string(),
-            shard.loopback().unwrap().0,
+            shard.tcp_port_and_password().unwrap().0,
         );
         let server = format!(
             "CREATE SERVER shard{nth} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '{host}', port '{port}', dbname 'postgres', use_remote_estimate 'true');
@@ -69,7 +69,7 @@ async fn spread(ground: &mut Ground) -> [Cluster; 2] {
         ground.run(&server).await;
         let mut there = shard.admin_options().connect().await.unwrap();
         for (name, columns, _) in &tables {
-            sql::run(
+            sql::execute_script(
                 &mut there,
                 &format!("CREATE TABLE {name}_{nth} ({columns})"),
             )
@@ -165,11 +165,14 @@ async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
         .await;
     let _shards = spread(&mut ground).await;
     // A foreign table has no xmin, so the statements are compared without it.
-    let profile = Profile::of(&mapping::built_in::schema(), Installed::Current);
+    let profile = QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::Current,
+    );
     // These tables have no orders, so that query reads none of them.
     let queries = NamedQuery::all()
         .filter(|query| *query != NamedQuery::LaterStatuses)
-        .map(|query| profile.query(query).unwrap());
+        .map(|query| profile.query_statement(query).unwrap());
     // One transaction has one now().
     ground.run("BEGIN; SET LOCAL jit = off").await;
     let mut empty = Vec::new();
@@ -196,9 +199,9 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     options.policy.rules.outbox_limit_s = Some(3_600);
     let store = PgStore::new(options.clone());
     store.poll().await.unwrap();
-    while store.run_background().await.unwrap() != Background::Idle {}
+    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.unanswered(), []);
+    assert_eq!(snapshot.failed_queries(), []);
     assert_eq!(
         snapshot
             .signal_count(Signal::Unknown)
@@ -217,11 +220,11 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     );
     let broken = asked.filter(|report| !matches!(report.state, RuleState::Holds { .. }));
     let broken: Vec<_> = broken
-        .map(|report| (report.rule.id.as_str(), report.breaches().len()))
+        .map(|report| (report.rule.id.as_str(), report.violations().len()))
         .collect();
     assert_eq!(broken, [("I1", 1)]);
     let id = store
-        .find(&SearchTerm::Id("P-102".to_owned()))
+        .search_payments(&SearchTerm::Id("P-102".to_owned()))
         .await
         .unwrap()
         .remove(0)
@@ -236,7 +239,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     );
     assert_eq!(
         store
-            .case(&id)
+            .load_support_case(&id)
             .await
             .unwrap()
             .unwrap()
@@ -256,7 +259,11 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     }
     let later = PgStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(
-        later.signal_count(Signal::Escalated).unwrap().count.least(),
+        later
+            .signal_count(Signal::Escalated)
+            .unwrap()
+            .count
+            .lower_bound(),
         1
     );
     id
@@ -278,8 +285,12 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
         .await;
     let shards = spread(&mut ground).await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let script = install::script(None, &owner).await.unwrap();
-    install::apply(&owner, &script, &demo()).await.unwrap();
+    let script = install::generate_install_script(None, &owner)
+        .await
+        .unwrap();
+    install::execute_install_script(&owner, &script, &demo())
+        .await
+        .unwrap();
     ground
         .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
         .await;
@@ -298,9 +309,9 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
 
     // Half of the payments are no count, and our own server is not lost.
     store.poll().await.unwrap();
-    shards[1].kill9().unwrap();
+    shards[1].kill_with_sigkill().unwrap();
     let half = store.poll().await.unwrap();
-    let why = half.signals.unanswered().unwrap();
+    let why = half.signals.not_known_reason().unwrap();
     assert!(
         why.contains("part of the tables is unreachable") && why.contains("shard1"),
         "{why}"
@@ -314,7 +325,7 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
             .signal_count(Signal::Stuck)
             .unwrap()
             .count
-            .least(),
+            .lower_bound(),
         2
     );
 }
@@ -350,9 +361,11 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
         described(DESCRIBED),
         StoreOptions::new(ground.database.admin_options()),
     );
-    install::apply(
+    install::execute_install_script(
         &owner,
-        &install::script(Some(&mapping), &owner).await.unwrap(),
+        &install::generate_install_script(Some(&mapping), &owner)
+            .await
+            .unwrap(),
         &demo(),
     )
     .await
@@ -433,12 +446,12 @@ async fn as_on_citus(server: &Cluster, configuration: &str) -> Ground {
 async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
     let id = Box::pin(work_on(&options)).await;
     let store = PgStore::new(options);
-    let facts = store.record_facts(&id).await.unwrap().unwrap();
+    let facts = store.load_record_with_history(&id).await.unwrap().unwrap();
     let (armed, lines) = arm(Request::Resume, &facts);
     let is_decision = |line: &PlanLine| matches!(line, PlanLine::Decided { .. });
     assert!(lines.iter().any(is_decision), "{lines:?}");
-    assert_eq!(facts.detail.terms.direct_writes.advice(), None);
-    let outcome = store.act(armed).await;
+    assert_eq!(facts.detail.terms.direct_writes.how_to_enable(), None);
+    let outcome = store.execute_guarded_change(armed).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     let waiting = "SELECT payment_id FROM unstuck.recoverer_decisions()";
     assert_eq!(ground.text(waiting).await, "P-102");
@@ -492,7 +505,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
 
     let with_values = "ASSERT current_setting('plan_cache_mode') = 'force_custom_plan'";
     failing(&mut ground, "api_requests", "STABLE", with_values).await;
-    assert_eq!(ground.store().poll().await.unwrap().unanswered(), []);
+    assert_eq!(ground.store().poll().await.unwrap().failed_queries(), []);
 
     failing(
         &mut ground,
@@ -519,12 +532,16 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     assert!(
         snapshot
             .stuck
-            .unanswered()
+            .not_known_reason()
             .unwrap()
             .contains("copy more than 16 MB")
     );
     assert_eq!(
-        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Stuck)
+            .unwrap()
+            .count
+            .lower_bound(),
         2
     );
     assert!(doctor(&ground, "").contains("--  off: rule I13: "));
@@ -539,7 +556,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     let facts = ground.store().connect().await.unwrap();
     assert!(
         facts.off.iter().any(|off| off.query == "I6"
-            && off.lack == DisabledReason::Off
+            && off.lack == QueryDisabledReason::Off
             && off.why.contains("Citus cannot run this query: Distributed")),
         "{facts:?}"
     );
@@ -553,5 +570,8 @@ async fn as_on_citus_the_owner_of_the_functions_may_log_in_and_installing_again_
         WHERE f.pronamespace = 'unstuck'::regnamespace AND r.rolcanlogin AND r.rolpassword IS NULL";
     assert_eq!(ground.text(may_log_in).await, "unstuck_books");
     install_as_owner(&ground, "");
-    assert_eq!(ground.store().differences().await.unwrap(), [""; 0]);
+    assert_eq!(
+        ground.store().installed_schema_differences().await.unwrap(),
+        [""; 0]
+    );
 }

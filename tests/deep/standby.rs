@@ -7,15 +7,15 @@ use std::process::{Command, Stdio};
 use std::str::FromStr;
 use std::time::Duration;
 
-use demo::cluster::{Cluster, ServerSource};
-use demo::world::{World, WorldOptions};
+use demo::cluster::{Cluster, PostgresServerSource};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use guard::action::Request;
 use guard::log::Outcome;
-use monitor::alarm::{self, Level, Normals};
+use monitor::alarm::{self, AlarmThresholds, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::time::{Seconds, age};
-use pgconnect::Address;
+use pgconnect::PgConnectionSettings;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 use store::options::StoreOptions;
@@ -44,7 +44,7 @@ struct Standby {
 
 impl Standby {
     fn from_cluster(cluster: &Cluster, variables: Vec<(&'static str, PathBuf)>) -> Option<Self> {
-        let ServerSource::System { path, .. } = cluster.source() else {
+        let PostgresServerSource::System { path, .. } = cluster.server_source() else {
             return None;
         };
         // `initdb` may be a link; the other programs stand where it points to.
@@ -64,7 +64,7 @@ impl Standby {
             port,
             variables,
         };
-        let primary = cluster.loopback()?.0.to_string();
+        let primary = cluster.tcp_port_and_password()?.0.to_string();
         let sockets_text = sockets.display().to_string();
         standby.run(
             "pg_basebackup",
@@ -228,7 +228,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
     }
     let others = store
-        .others(Cause::GlobalKey, late.db_now)
+        .find_orders_with_same_cause(Cause::GlobalKey, late.db_now)
         .await
         .unwrap_err()
         .to_string();
@@ -248,7 +248,10 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         "{:?}",
         promoted.warnings
     );
-    assert!(alarm::assess(&promoted, &Normals::new()).level >= Level::NotKnown);
+    assert!(
+        alarm::compute_alarms_for_snapshot(&promoted, &AlarmThresholds::new()).level
+            >= Level::NotKnown
+    );
     console.wait_for("this standby was promoted at");
     for _ in 0..3 {
         assert!(
@@ -271,7 +274,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
     console.wait_for(r"data \d s old");
-    until(&store, |_| store.facts().is_none()).await;
+    until(&store, |_| store.cached_server_info().is_none()).await;
     let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     server.close().await.unwrap();
@@ -284,21 +287,21 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
     let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
     let (host, port) = (
         standby.data.parent().unwrap().display(),
-        primary.loopback().unwrap().0,
+        primary.tcp_port_and_password().unwrap().0,
     );
     let (user, name, other) = (&ground.login.name, ground.database.name(), standby.port);
     let both = format!(
         "host={host},{host} port={port},{other} user={user} dbname={name} target_session_attrs=primary"
     );
-    let store = PgStore::new(StoreOptions::at(
-        Address::read(Some(&both.into()), &|_| None).unwrap(),
+    let store = PgStore::new(StoreOptions::from_address(
+        PgConnectionSettings::parse_with_environment(Some(&both.into()), &|_| None).unwrap(),
     ));
     let counted = |seen: &Snapshot| {
         seen.signal_count(Signal::Stuck)
-            .is_some_and(|pulse| pulse.count.least() == 2)
+            .is_some_and(|pulse| pulse.count.lower_bound() == 2)
     };
     until(&store, counted).await;
-    primary.kill9().unwrap();
+    primary.kill_with_sigkill().unwrap();
     while store.poll().await.is_ok() {}
     let why = store.poll().await.unwrap_err().to_string();
     assert!(why.contains("is a standby"), "{why}");
@@ -342,7 +345,7 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
         "{ahead}"
     );
     set("+0");
-    demo::sql::run(&mut server, include_str!("../fixtures/violations/i01.sql"))
+    demo::sql::execute_script(&mut server, include_str!("../fixtures/violations/i01.sql"))
         .await
         .unwrap();
     let back = store.poll().await.unwrap();
@@ -352,7 +355,7 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
         back.warnings
     );
     assert_eq!(
-        back.rules[0].breaches().len(),
+        back.rules[0].violations().len(),
         1,
         "it was written before the time that windows had read to"
     );
@@ -360,16 +363,16 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_no_wrong_hour() {
-    let world = Box::pin(World::start_in(
+    let world = Box::pin(DemoEnvironment::start_on_cluster(
         cluster::shared().await,
-        WorldOptions::quiet(None),
+        DemoEnvironmentOptions::without_traffic(None),
     ))
     .await
     .unwrap();
     // With a charge of the last minutes, the charges are compared every minute.
-    world.provider().refund(
+    world.provider_control().refund(
         &world
-            .provider()
+            .provider_control()
             .create_orphan_charge("ord_1", 100, "EUR")
             .id,
     );

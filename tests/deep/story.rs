@@ -6,7 +6,9 @@
 use std::thread;
 use std::time::Duration;
 
-use console::texts::{MORE_TO_TYPE, NOTHING_SENT, PHRASE_MATCHES, WILL_NOT_HAPPEN};
+use console::texts::{
+    NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT, WILL_NOT_HAPPEN_HEADING,
+};
 use regex::Regex;
 
 use crate::support::demo::{Place, Provider, wait_for_console};
@@ -65,7 +67,7 @@ fn sentence_says_where_to_go(pty: &mut Pty) -> char {
     read(pty, r"!! (\d+ PAYMENTS STUCK)");
     read(pty, r"((?:EUR|JPY|KWD) [\d.,]+)");
     read(pty, r"since (\d\d:\d\d:\d\dZ)");
-    pty.wait_for(r"DO +F  finish \d of the 6");
+    pty.wait_for(r"DO +F  resume \d:");
     '2'
 }
 
@@ -81,7 +83,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     let before = provider.charges_that_may_move_money(&order);
 
     pty.press(Key::Char('a'));
-    step(pty, NOTHING_SENT);
+    step(pty, NOTHING_SENT_NOTICE);
     assert!(
         pty.screen().contains("Look the payment up first"),
         "resume says why it cannot be done yet:\n{}",
@@ -95,14 +97,14 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     step(pty, "r +Resume +mark as paid.*no new charge");
     pty.press(Key::Char('r'));
     step(pty, "NO new charge");
-    pty.wait_for(WILL_NOT_HAPPEN);
+    pty.wait_for(WILL_NOT_HAPPEN_HEADING);
     pty.press(Key::Enter);
     step(pty, "Reason");
     pty.type_text("the pod died after the charge");
     pty.press(Key::Tab);
     pty.type_text("INC-1");
     pty.press(Key::Enter);
-    step(pty, MORE_TO_TYPE);
+    step(pty, PHRASE_INCOMPLETE_HINT);
     let phrase = phrase(pty);
     assert!(
         phrase.starts_with("demo ") && phrase.ends_with(char::is_numeric),
@@ -115,7 +117,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
         .zip(phrase.get(..phrase.len() - 1))
         .expect("a phrase");
     pty.type_text(rest);
-    pty.wait_for(&format!(r"\(1 {MORE_TO_TYPE}\)"));
+    pty.wait_for(&format!(r"\(1 {PHRASE_INCOMPLETE_HINT}\)"));
     pty.press(Key::Enter);
     pty.wait_quiet(READING);
     assert!(
@@ -124,7 +126,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
         pty.screen()
     );
     pty.press(Key::Char(last));
-    step(pty, PHRASE_MATCHES);
+    step(pty, PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 
     step(pty, "ok DONE");

@@ -165,9 +165,9 @@ fn a_recording_shows_all_but_what_is_hidden() {
          Type \"echo thr\\ee\" Enter Wait+Screen /three/",
     );
     let played = play("t.tape", &tape, Launch::shell(), Pace::Test).expect("the tape plays");
-    let text = played.recording.text();
-    let read = ConsoleRecording::read(&text).unwrap_or_else(|| panic!("{text}"));
-    assert_eq!(read.text(), text);
+    let text = played.recording.to_asciicast();
+    let read = ConsoleRecording::parse_asciicast(&text).unwrap_or_else(|| panic!("{text}"));
+    assert_eq!(read.to_asciicast(), text);
     assert!(
         ["one", "two", "three"]
             .iter()
@@ -429,7 +429,8 @@ fn recording(tape: &Tape) {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let played = played_to_its_end(tape, Pace::Recording);
     fs::create_dir_all(root.join("docs")).expect("a folder");
-    fs::write(root.join("docs/demo.cast"), played.recording.text()).expect("the film is written");
+    fs::write(root.join("docs/demo.cast"), played.recording.to_asciicast())
+        .expect("the film is written");
     assert!(
         played.screenshots.len() >= 4,
         "the tape takes pictures of the main screens"

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::thread;
 use std::time::Duration;
 
-use demo::world::World;
+use demo::world::DemoEnvironment;
 use nix::sys::signal::Signal;
 use portable_pty::{MasterPty, PtySize, native_pty_system};
 
@@ -302,7 +302,7 @@ fn assert_cooked(pty: &mut Pty, when: &str) {
 
 // The tests of `incidents.rs` run the following checks on the incidents that they stage.
 
-pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(world: &World) {
+pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(world: &DemoEnvironment) {
     let team = Team::for_world(world).await;
     let mut dumb = team.console(&[]).env("TERM", "dumb").start();
     dumb.wait_for("CRITICAL: 6 payments stuck");
@@ -323,8 +323,14 @@ pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(world: &World) 
     );
 }
 
-pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &World) {
-    let order = world.story().await.unwrap().records.remove(0).order;
+pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &DemoEnvironment) {
+    let order = world
+        .wait_until_incident_set_up()
+        .await
+        .unwrap()
+        .records
+        .remove(0)
+        .order;
     let team = Team::for_world(world).await;
     let mut pty = team.at_home(Launch::shell()).size(130, 36).start();
     enter(&pty, "unstuck ticket");
@@ -342,7 +348,7 @@ pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &World) 
     assert!(!pty.screen().contains("2 Stuck"), "{}", pty.screen());
 }
 
-pub async fn no_escape_of_a_database_reaches_the_clipboard(world: &World) {
+pub async fn no_escape_of_a_database_reaches_the_clipboard(world: &DemoEnvironment) {
     ask(
         world,
         r"UPDATE service_events SET what = what || E'\033[201~\rtouch it'",

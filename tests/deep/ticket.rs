@@ -1,8 +1,10 @@
 //! Three customers write. Somebody who was never told anything but what stands on the screen answers them: the real
 //! binary in a real terminal, a real database, and a provider that keeps its own count of charges.
 
-use console::texts::NOTHING_SENT;
-use demo::provider::{Answer, ChargeScript, Reach, ResponseMode};
+use console::texts::NOTHING_SENT_NOTICE;
+use demo::provider::{
+    ChargeResponseDelivery, DefaultProviderBehaviour, EndpointAvailability, MockChargeBehaviour,
+};
 use payments::ids::RecordId;
 use regex::Regex;
 
@@ -38,9 +40,9 @@ async fn once(scene: &Scene) {
 
 /// The provider charged, and its answer was lost.
 async fn lost(scene: &Scene, key: &str, order: &str) {
-    let fate = ChargeScript {
-        answer: Answer::Lost,
-        ..ChargeScript::default()
+    let fate = MockChargeBehaviour {
+        answer: ChargeResponseDelivery::Lost,
+        ..MockChargeBehaviour::default()
     };
     scene
         .stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate)))
@@ -52,13 +54,13 @@ async fn twice(scene: &Scene) {
     lost(scene, "TWIC-0001", "ord_twice").await;
     scene
         .desk()
-        .script_charge("ord_twice", ChargeScript::default());
+        .set_mock_charge_behaviour("ord_twice", MockChargeBehaviour::default());
     assert_eq!(
         scene.pay(0, &order("TWIC-0002", "ord_twice")).await,
         Some(201)
     );
     assert_eq!(
-        scene.desk().charges_for_order("ord_twice"),
+        scene.desk().count_succeeded_or_open_charges("ord_twice"),
         2,
         "the provider took it twice"
     );
@@ -143,10 +145,12 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     step(&mut pty, "ANSWER +");
 
     // The provider no longer answers: nobody can know.
-    scene.desk().set_response_mode(ResponseMode {
-        reading: Reach::Unavailable,
-        ..ResponseMode::default()
-    });
+    scene
+        .desk()
+        .set_default_behaviour(DefaultProviderBehaviour {
+            reading: EndpointAvailability::Unavailable,
+            ..DefaultProviderBehaviour::default()
+        });
     let third = answer(&mut pty, "ord_dark");
     assert!(
         third.starts_with("IN DOUBT.") || third.starts_with("NOT KNOWN."),
@@ -164,8 +168,8 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    let charges =
-        ["ord_once", "ord_twice", "ord_dark"].map(|order| scene.desk().charges_for_order(order));
+    let charges = ["ord_once", "ord_twice", "ord_dark"]
+        .map(|order| scene.desk().count_succeeded_or_open_charges(order));
     assert_eq!(charges, [1, 2, 1], "answering charged nobody");
     scene.close().await;
 }
@@ -174,7 +178,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 #[track_caller]
 fn escalate(pty: &mut Pty) {
     pty.press(Key::Char('a'));
-    step(pty, NOTHING_SENT);
+    step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('h'));
     step(pty, "Escalate");
     pty.press(Key::Enter);

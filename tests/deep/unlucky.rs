@@ -9,7 +9,7 @@ use guard::log::Outcome;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::{ConnectOptions as _, Executor as _};
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
@@ -72,7 +72,7 @@ async fn a_lock_is_reported_with_who_holds_it_and_since_when() {
             .await
             .unwrap()
             .signals
-            .unanswered()
+            .not_known_reason()
             .map(str::to_owned)
     };
     let output = why().await.unwrap();
@@ -120,7 +120,7 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
             .to_string()
             .contains("No connection is free")
     );
-    while store.run_background().await.unwrap() != Background::Idle {}
+    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     let outcome = act(&store, &id, Request::Note).await;
     let says =
         |why: &str| why.contains("No connection is free") && why.contains("Nothing was sent");
@@ -136,7 +136,7 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
             .signal_count(Signal::Stuck)
             .unwrap()
             .count
-            .least(),
+            .lower_bound(),
         2
     );
     drop(crowd);
@@ -254,7 +254,10 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
 #[tokio::test]
 async fn a_slow_password_command_leads_in() {
     let ground = Ground::new(Tables::Installed).await;
-    let (port, login) = (cluster::shared().await.loopback().unwrap().0, &ground.login);
+    let (port, login) = (
+        cluster::shared().await.tcp_port_and_password().unwrap().0,
+        &ground.login,
+    );
     let text = format!(
         "[environments.demo]\nkind = 'demo'\npassword_command = 'sleep 12; echo {}'",
         login.password
@@ -283,7 +286,7 @@ async fn nothing_runs_on_when_the_console_has_gone() {
     options.read_within = Duration::from_hours(1);
     let console = tokio::spawn(async move {
         PgStore::new(options)
-            .find(&SearchTerm::Id("P-102".to_owned()))
+            .search_payments(&SearchTerm::Id("P-102".to_owned()))
             .await
     });
     let running = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";

@@ -57,7 +57,10 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
     assert_eq!(upgraded.code, 0, "{upgraded:?}");
     crate::support::proof::witness::install(&mut ground.admin).await;
     let (store, id) = (ground.store(), RecordId::new("acme", "k-102"));
-    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(
+        store.installed_schema_differences().await.unwrap(),
+        Vec::<String>::new()
+    );
     assert_eq!(
         found_paid(&store, &id).await.evidence.len(),
         2,
@@ -79,13 +82,13 @@ async fn what_uninstall_prints_takes_out_all_of_one_database_and_nothing_of_anot
     first.run("CREATE DATABASE shop OWNER shop").await;
     let owner = cluster.admin_options().username("shop").database("shop");
     let mut shop = owner.connect().await.unwrap();
-    sql::run(
+    sql::execute_script(
         &mut shop,
         include_str!("../../queries/reference/schema.sql"),
     )
     .await
     .unwrap();
-    sql::run(&mut shop, include_str!("../fixtures/clean.sql"))
+    sql::execute_script(&mut shop, include_str!("../fixtures/clean.sql"))
         .await
         .unwrap();
     let state = "SELECT (SELECT string_agg(p::text, '' ORDER BY id) FROM payments p) || string_agg(nspname, ' ' ORDER BY oid) FROM pg_namespace";
@@ -111,7 +114,7 @@ async fn what_uninstall_prints_takes_out_all_of_one_database_and_nothing_of_anot
     );
 
     let script = place.run(&["uninstall", "--print"]).output;
-    sql::run(&mut shop, &script).await.unwrap();
+    sql::execute_script(&mut shop, &script).await.unwrap();
     assert_eq!(
         sqlx::query_scalar::<_, String>(state)
             .fetch_one(&mut shop)

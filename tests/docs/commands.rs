@@ -67,7 +67,7 @@ fn unknown_commands(text: &str) -> Vec<String> {
             }
             ["unstuck", "demo", name, ..] | ["demo", name] if !name.starts_with(['-', '[']) => {
                 wrong.extend(
-                    demo::incident::find(name)
+                    demo::incident::find_incident_by_name(name)
                         .err()
                         .map(|error| format!("{typed}: {error}")),
                 );

@@ -16,43 +16,43 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Records that can be marked for one action.",
-                    count(console::world::marks::MOST_MARKS),
+                    count(console::world::marks::MAX_MARKED_RECORDS),
                 ),
                 (
                     "Records whose look-ups are kept in memory when they cannot be stored.",
-                    count(console::world::MOST_LOOKED_UP_RECORDS),
+                    count(console::world::MAX_RECORDS_IN_LOOK_UP_CACHE),
                 ),
                 (
                     "Look-ups kept in memory for each of those records.",
-                    count(console::world::MOST_LOOK_UPS),
+                    count(console::world::MAX_LOOK_UPS_PER_RECORD),
                 ),
                 (
                     "Opened records kept in memory.",
-                    count(console::world::MOST_OPENED_RECORDS),
+                    count(console::world::MAX_CACHED_RECORDS),
                 ),
                 (
                     "Characters of a reason that is typed in the console.",
-                    count(console::dialog::form::LONGEST_REASON),
+                    count(console::dialog::form::MAX_REASON_CHARS),
                 ),
                 (
                     "Text that `y` copies to the clipboard.",
-                    bytes(unstuck::shell::terminal::COPY_LIMIT),
+                    bytes(unstuck::shell::terminal::MAX_CLIPBOARD_BYTES),
                 ),
                 (
                     "A recording that `unstuck replay` plays.",
-                    bytes(unstuck::shell::recording::LARGEST),
+                    bytes(unstuck::shell::recording::MAX_RECORDING_BYTES),
                 ),
                 (
                     "Time between two runs of the command in `[changes]`.",
-                    seconds(engine::changes::RUN_EVERY.as_secs()),
+                    seconds(engine::changes::CHANGES_COMMAND_INTERVAL.as_secs()),
                 ),
                 (
                     "Timeout of that command.",
-                    seconds(engine::changes::TIMEOUT.as_secs()),
+                    seconds(engine::changes::COMMAND_TIMEOUT.as_secs()),
                 ),
                 (
                     "Changes that are kept from its output.",
-                    count(engine::changes::MOST_CHANGES),
+                    count(engine::changes::MAX_CHANGE_EVENTS),
                 ),
             ],
         ),
@@ -62,36 +62,36 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 (
                     "Rows of `unstuck list` and `unstuck resume --all`. With more, the command \
                  exits with 3.",
-                    count(monitor::backlog::MOST_ROWS),
+                    count(monitor::backlog::MAX_BACKLOG_ROWS),
                 ),
                 (
                     "Violations that are read for one rule. More are shown as `10000+`.",
-                    count(payments::rule::MOST_BREACHES),
+                    count(payments::rule::MAX_VIOLATIONS_PER_RULE),
                 ),
                 (
                     "Other payments of an order that are read. An order with this many is never \
                  released for retry, unless it may be paid several times.",
-                    count(payments::record::MOST_SIBLINGS),
+                    count(payments::record::MAX_SIBLING_PAYMENTS),
                 ),
                 (
                     "Stored look-ups that are read for one record.",
-                    count(store::MOST_LOOK_UPS),
+                    count(store::MAX_LOOKUPS_PER_RECORD),
                 ),
                 (
                     "Lines of a record's timeline, newest first.",
-                    count(store::MOST_TIMELINE_EVENTS),
+                    count(store::MAX_TIMELINE_EVENTS),
                 ),
                 (
                     "Decisions and retry requests that a poll reads, open ones first.",
-                    count(guard::approval::MOST_DECISIONS),
+                    count(guard::approval::MAX_DECISIONS_PER_POLL),
                 ),
                 (
                     "Lag of a standby above which its data is not treated as current.",
-                    seconds(store::MOST_REPLICA_LAG.0),
+                    seconds(store::MAX_REPLICA_LAG.0),
                 ),
                 (
                     "Tokens in one SQL text of a mapping or of your own rule.",
-                    count(mapping::gate::MOST_WORDS),
+                    count(mapping::gate::MAX_TOKENS),
                 ),
             ],
         ),
@@ -100,35 +100,35 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Payments in one look-up with `L`.",
-                    count(console::world::look_up::MOST_AT_ONCE),
+                    count(console::world::look_up::MAX_PAYMENTS_PER_LOOK_UP),
                 ),
                 (
                     "Payments in a plan that gives each a separate final check.",
-                    count(engine::group::SMALL_PLAN),
+                    count(engine::group::SMALL_PLAN_MAX_STEPS),
                 ),
                 (
                     "Payments in one plan.",
-                    count(guard::saved_plan::MOST_STEPS),
+                    count(guard::saved_plan::MAX_PLAN_STEPS),
                 ),
                 (
                     "Payments in one batch of a plan.",
-                    count(engine::group::BATCH),
+                    count(engine::group::BATCH_SIZE),
                 ),
                 (
                     "Actions that one incident report covers.",
-                    count(store::MOST_ACTIONS),
+                    count(store::MAX_ACTIONS_PER_REPORT),
                 ),
                 (
                     "Wait for the rows to agree after `command` of `[finish]`.",
-                    seconds(engine::group::WAIT_AFTER_COMMAND),
+                    seconds(engine::group::SECONDS_TO_WAIT_AFTER_COMMAND),
                 ),
                 (
                     "Time for which plan files are kept.",
-                    seconds(unstuck::cli::resume::KEPT_FOR.0),
+                    seconds(unstuck::cli::resume::PLAN_FILE_RETENTION.0),
                 ),
                 (
                     "The longest `command_timeout`.",
-                    seconds(mapping::file::LONGEST_TIMEOUT.0),
+                    seconds(mapping::file::MAX_COMMAND_TIMEOUT.0),
                 ),
                 (
                     "The lease that is assumed for `locked_at` without `lease`.",
@@ -141,31 +141,31 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Time after which a round starts no further step. The next round continues.",
-                    seconds(engine::live::ROUND_TIME.as_secs()),
+                    seconds(engine::live::RECONCILIATION_ROUND_TIME_LIMIT.as_secs()),
                 ),
                 (
                     "Pages of one listing, after which it is given up.",
-                    count(engine::live::MOST_PAGES),
+                    count(engine::live::MAX_PAGES_PER_WINDOW),
                 ),
                 (
                     "Pages that are read of the list of disputes at Square or Razorpay, also in a look-up.",
-                    count(provider::MOST_PAGES),
+                    count(provider::MAX_REFUND_OR_DISPUTE_LIST_PAGES),
                 ),
                 (
                     "Difference between this machine's clock and the database's.",
-                    seconds(engine::live::MOST_SKEW.0),
+                    seconds(engine::live::MAX_CLOCK_SKEW.0),
                 ),
                 (
                     "Charges that disagree or are not final, above which no more are listed.",
-                    count(payments::live::MOST_TRACKED),
+                    count(payments::live::MAX_TRACKED_CHARGES),
                 ),
                 (
                     "Age below which a charge without a payment is not a finding.",
-                    seconds(payments::live::GRACE.0),
+                    seconds(payments::live::NEW_CHARGE_GRACE_PERIOD.0),
                 ),
                 (
                     "Findings of one provider in `check --json`. `findings --json` lists all.",
-                    count(unstuck::cli::check::MOST_FINDINGS),
+                    count(unstuck::cli::check::MAX_FINDINGS_IN_JSON),
                 ),
             ],
         ),
@@ -174,28 +174,31 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Records of one case that are read in full and looked up.",
-                    count(engine::inquiry::MOST_KEYS),
+                    count(engine::inquiry::MAX_KEYS_PER_SUPPORT_CASE),
                 ),
                 (
                     "Orders of one customer that are answered together.",
-                    count(unstuck::cli::triage::MOST_ORDERS),
+                    count(unstuck::cli::triage::MAX_ORDERS_PER_VERDICT),
                 ),
                 (
                     "Candidates that are listed for one search term.",
-                    count(triage::candidates::MOST_CANDIDATES),
+                    count(triage::candidates::MAX_SEARCH_CANDIDATES),
                 ),
                 (
                     "Rows of one table in a case. The answer says when there are more.",
-                    count(store::MOST_CASE_ROWS),
+                    count(store::MAX_CASE_ROWS_PER_SOURCE),
                 ),
                 (
                     "Other customers with the same cause.",
-                    count(triage::others::MOST_OTHERS),
+                    count(triage::others::MAX_AFFECTED_PURCHASES),
                 ),
-                ("An evidence bundle.", bytes(triage::bundle::LARGEST)),
+                (
+                    "An evidence bundle.",
+                    bytes(triage::bundle::MAX_EVIDENCE_BUNDLE_BYTES),
+                ),
                 (
                     "Rows of one table in a bundle.",
-                    count(triage::case::file::MOST_ROWS),
+                    count(triage::case::file::MAX_ROWS_PER_TABLE),
                 ),
             ],
         ),
@@ -204,7 +207,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "A configuration, adapter, rule or theme file.",
-                    bytes(config::LARGEST_FILE),
+                    bytes(config::MAX_FILE_BYTES),
                 ),
                 (
                     "Timeout of `password_command`.",
@@ -212,57 +215,60 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "One line of an access log.",
-                    bytes(responses::split::LONGEST_LINE),
+                    bytes(responses::split::MAX_LINE_BYTES),
                 ),
                 (
                     "History that is read from an access log. The last five minutes are always \
                  read in full.",
-                    bytes(responses::follow::HISTORY),
+                    bytes(responses::follow::MAX_HISTORY_BYTES),
                 ),
                 (
                     "Rotated log files that are open at once.",
-                    count(responses::follow::MOST_ROTATED),
+                    count(responses::follow::MAX_OPEN_ROTATED_FILES),
                 ),
                 (
                     "A response of Prometheus.",
-                    bytes(responses::prometheus::LARGEST_BODY),
+                    bytes(responses::prometheus::MAX_BODY_BYTES),
                 ),
                 (
                     "Files in the folder of `--queries`.",
-                    count(unstuck::cli::query_files::MOST_FILES),
+                    count(unstuck::cli::query_files::MAX_QUERY_FILES),
                 ),
                 (
                     "A settlement report, before and after unpacking.",
-                    bytes(settlement::LARGEST_FILE),
+                    bytes(settlement::MAX_FILE_BYTES),
                 ),
                 (
                     "A workbook after unpacking.",
-                    bytes(settlement::LARGEST_WORKBOOK),
+                    bytes(settlement::MAX_WORKBOOK_BYTES),
                 ),
                 (
                     "Columns that are read from a workbook.",
-                    count(settlement::MOST_COLUMNS),
+                    count(settlement::MAX_SHEET_COLUMNS),
                 ),
                 (
                     "Lines of a settlement report.",
-                    count(settlement::MOST_LINES),
+                    count(settlement::MAX_FILE_LINES),
                 ),
-                ("Rows above its header row.", count(settlement::MOST_ABOVE)),
+                (
+                    "Rows above its header row.",
+                    count(settlement::MAX_RECORDS_BEFORE_HEADER),
+                ),
                 (
                     "Characters of an id or an order in it.",
-                    count(settlement::LONGEST_ID),
+                    count(settlement::MAX_ID_CHARS),
                 ),
                 (
                     "One line of a settlement report.",
-                    bytes(settlement::LONGEST_RECORD),
+                    bytes(settlement::MAX_RECORD_BYTES),
                 ),
                 (
                     "Timeout for comparing a settlement report.",
-                    seconds(store::settlement::LOAD_TIMEOUT.as_secs()),
+                    seconds(store::settlement::REPORT_LOAD_TIMEOUT.as_secs()),
                 ),
                 (
                     "Tables that `unstuck init` examines closely.",
-                    count(discover::MOST_SAMPLED_TABLES),
+                    count(discover::MAX_DETAILED_TABLES),
                 ),
             ],
         ),
@@ -339,7 +345,7 @@ fn in_largest_unit(value: u64, units: &[(u64, &str)]) -> String {
 }
 
 fn provider_limits() -> String {
-    let limits = provider::Limits::default();
+    let limits = provider::ProviderRequestLimits::default();
     let rows = [
         ("Timeout of one request.", seconds(limits.request.as_secs())),
         (

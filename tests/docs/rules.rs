@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use payments::ids::ProviderName;
-use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
+use payments::live::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    reconciliation_rule_reports,
+};
 use payments::rule::Severity;
 use payments::time::Instant;
 
@@ -76,13 +79,16 @@ fn the_page_of_built_in_rules_is_current() {
     let queries = files(&root(), "queries/rules", "sql");
     let (ids, sections): (Vec<_>, Vec<_>) =
         queries.iter().map(|path| describe(&page(path))).unzip();
-    assert_eq!(ids, mapping::own_rules::built_in_ids());
+    assert_eq!(ids, mapping::own_rules::built_in_rule_ids());
     generated(name, "database", &sections.join("\n"));
 
-    let summary = Summary::without_comparison(ProviderName::new("any"), Status::NotStarted);
-    let reports = rule_reports(
+    let summary = LiveReconciliationSummary::without_reconciliation(
+        ProviderName::new("any"),
+        LiveReconciliationStatus::NotStarted,
+    );
+    let reports = reconciliation_rule_reports(
         &[summary],
-        UnfinishedWindow::IsNotKnown,
+        PartialReconciliationPolicy::IsNotKnown,
         Instant::UNIX_EPOCH,
     );
     let live = reports.into_iter().map(|report| report.rule);
@@ -103,7 +109,7 @@ fn the_page_of_built_in_rules_is_current() {
 
 #[test]
 fn the_recovery_table_has_every_row_that_the_code_returns() {
-    let returned: BTreeSet<u8> = payments::recovery::Decision::ROWS.collect();
+    let returned: BTreeSet<u8> = payments::recovery::Decision::RECOVERY_TABLE_ROWS.collect();
     let text = page("docs/recovery-table.md");
     let listed = rows(section(&text, "The table"));
     let listed: BTreeSet<u8> = listed

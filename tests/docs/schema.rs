@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use config::schema::{Document, Fallback, Key, Shape};
-use config::{ConfigError, read};
-use declared::{Mistake, VALID_KEYS};
-use mapping::Kind;
+use config::schema::{KeyDefault, TomlFileKind, TomlKeySpec, ValueType};
+use config::{ConfigError, parse_config};
+use declared::{TomlFileError, VALID_KEYS_MESSAGE_PREFIX};
+use mapping::ColumnRoleKind;
 use regex::Regex;
 
 use super::settings::{Section, sections};
@@ -17,12 +17,12 @@ use super::settings::{Section, sections};
 /// Neither a key nor a value anywhere.
 const PROBE: &str = "zz_probe";
 
-fn mistakes(document: Document, text: &str) -> Vec<Mistake> {
-    if document == Document::Adapter {
+fn mistakes(document: TomlFileKind, text: &str) -> Vec<TomlFileError> {
+    if document == TomlFileKind::Adapter {
         return provider::read_adapter(text).err().unwrap_or_default();
     }
     let no_files = |path: &Path| Err(ConfigError::Missing(path.to_owned()));
-    match read(Path::new("/c/unstuck.toml"), text, &no_files) {
+    match parse_config(Path::new("/c/unstuck.toml"), text, &no_files) {
         Ok(_) => Vec::new(),
         Err(ConfigError::Wrong(all)) => all.into_iter().map(|one| one.mistake).collect(),
         Err(other) => panic!("{other}"),
@@ -30,24 +30,27 @@ fn mistakes(document: Document, text: &str) -> Vec<Mistake> {
 }
 
 /// Returns a TOML value of the described type.
-fn sample(shape: &Shape) -> String {
+fn sample(shape: &ValueType) -> String {
     let value = match shape {
-        Shape::Choice(words) => return format!("'{}'", words[0]),
-        Shape::Role(Kind::Setting(words)) => return format!("'{}'", words[0]),
-        Shape::Duration | Shape::Role(Kind::Duration) => "'15m'",
-        Shape::Role(Kind::Filter) => "{ where = 'true' }",
-        Shape::Role(Kind::Link) => "{ key = 'x' }",
-        Shape::Map(_, values) => return format!("{{ x = {} }}", sample(values)),
-        Shape::Role(Kind::Points) | Shape::Table(_) | Shape::Relation(_) | Shape::Step(_) => "{}",
-        Shape::Text | Shape::TextOrTexts | Shape::Scalars | Shape::Role(_) => "'x'",
-        Shape::Texts => "['x']",
-        Shape::Integer => "1",
-        Shape::Integers => "[409]",
-        Shape::Boolean => "true",
-        Shape::Pointer => "'/x'",
-        Shape::Pointers => "['/x']",
-        Shape::Row | Shape::Rows => "{ x = 1 }",
-        Shape::Tables(_) | Shape::OneOrMore(_) => "[{}]",
+        ValueType::Choice(words) => return format!("'{}'", words[0]),
+        ValueType::Role(ColumnRoleKind::Setting(words)) => return format!("'{}'", words[0]),
+        ValueType::Duration | ValueType::Role(ColumnRoleKind::Duration) => "'15m'",
+        ValueType::Role(ColumnRoleKind::Filter) => "{ where = 'true' }",
+        ValueType::Role(ColumnRoleKind::Link) => "{ key = 'x' }",
+        ValueType::Map(_, values) => return format!("{{ x = {} }}", sample(values)),
+        ValueType::Role(ColumnRoleKind::Points)
+        | ValueType::Table(_)
+        | ValueType::Relation(_)
+        | ValueType::Step(_) => "{}",
+        ValueType::Text | ValueType::TextOrTexts | ValueType::Scalars | ValueType::Role(_) => "'x'",
+        ValueType::Texts => "['x']",
+        ValueType::Integer => "1",
+        ValueType::Integers => "[409]",
+        ValueType::Boolean => "true",
+        ValueType::Pointer => "'/x'",
+        ValueType::Pointers => "['/x']",
+        ValueType::Row | ValueType::Rows => "{ x = 1 }",
+        ValueType::Tables(_) | ValueType::OneOrMore(_) => "[{}]",
     };
     value.to_owned()
 }
@@ -61,10 +64,10 @@ fn headers(section: &Section<'_>) -> Vec<String> {
 }
 
 /// Reads a file whose last line sets one key of a section, and returns the messages about that line.
-fn messages(document: Document, section: &Section<'_>, name: &str, value: &str) -> Vec<String> {
+fn messages(document: TomlFileKind, section: &Section<'_>, name: &str, value: &str) -> Vec<String> {
     let mut lines = headers(section);
     for key in section.keys {
-        if key.fallback == Fallback::Required && key.name != name {
+        if key.fallback == KeyDefault::Required && key.name != name {
             lines.push(format!("{} = {}", key.name, sample(&key.shape)));
         }
     }
@@ -78,7 +81,7 @@ fn messages(document: Document, section: &Section<'_>, name: &str, value: &str) 
 /// Returns the words of the list in a message.
 fn listed(message: &str) -> BTreeSet<&str> {
     let list = message
-        .split_once(VALID_KEYS)
+        .split_once(VALID_KEYS_MESSAGE_PREFIX)
         .map(|(_, keys)| keys)
         .or_else(|| {
             let list = Regex::new(r"\w+(, \w+)+").unwrap();
@@ -89,14 +92,14 @@ fn listed(message: &str) -> BTreeSet<&str> {
 }
 
 /// Runs a check on every section of both kinds of file, and fails with all that it reports.
-fn check_sections(check: impl Fn(Document, &Section<'_>) -> Vec<String>) {
+fn check_sections(check: impl Fn(TomlFileKind, &Section<'_>) -> Vec<String>) {
     let mut wrong = Vec::new();
     for (document, source) in [
         (
-            Document::Configuration,
+            TomlFileKind::Configuration,
             "crates/config/src/schema/ (start at configuration.rs)",
         ),
-        (Document::Adapter, "crates/config/src/schema/adapter.rs"),
+        (TomlFileKind::Adapter, "crates/config/src/schema/adapter.rs"),
     ] {
         for section in sections(&document.keys()) {
             for problem in check(document, &section) {
@@ -117,13 +120,13 @@ fn the_described_keys_are_those_that_the_readers_accept() {
         // A step also takes the names of the user's tables, so it has no list of valid keys.
         if section
             .key
-            .is_some_and(|key| matches!(key.shape, Shape::Step(_)))
+            .is_some_and(|key| matches!(key.shape, ValueType::Step(_)))
         {
             return Vec::new();
         }
         let message = messages(document, section, PROBE, &sample(&section.keys[0].shape));
         let accepted: BTreeSet<&str> = message.iter().flat_map(|one| listed(one)).collect();
-        let names = |key: &Key| std::iter::once(key.name).chain(key.alias);
+        let names = |key: &TomlKeySpec| std::iter::once(key.name).chain(key.alias);
         let described: BTreeSet<&str> = section.keys.iter().flat_map(names).collect();
         let missing = accepted.difference(&described).map(|name| {
             format!("the reader accepts `{name}`. Add key(\"{name}\", SHAPE, \"Description.\")")
@@ -140,7 +143,7 @@ fn the_described_types_are_those_that_the_readers_accept() {
         "must be (a table|a list|a duration|a string|a whole number|one of)|, not \\w+$";
     let wrong_type = Regex::new(wrong_type).unwrap();
     check_sections(|document, section| {
-        let rejection = |key: &Key| {
+        let rejection = |key: &TomlKeySpec| {
             let value = sample(&key.shape);
             let all = messages(document, section, key.name, &value);
             let message = all.into_iter().find(|one| wrong_type.is_match(one))?;
@@ -156,8 +159,8 @@ fn the_described_types_are_those_that_the_readers_accept() {
 #[test]
 fn the_described_values_are_those_that_the_readers_accept() {
     check_sections(|document, section| {
-        let difference = |key: &Key| {
-            let Shape::Choice(words) = &key.shape else {
+        let difference = |key: &TomlKeySpec| {
+            let ValueType::Choice(words) = &key.shape else {
                 return None;
             };
             let message = messages(document, section, key.name, &format!("'{PROBE}'")).join("\n");
@@ -184,22 +187,24 @@ fn the_required_keys_are_those_that_the_readers_require() {
             .last()
             .map(|header| format!("{}.", header.trim_matches(['[', ']'])));
         let prefix = prefix.unwrap_or_default();
-        let difference = |key: &Key| {
+        let difference = |key: &TomlKeySpec| {
             let name = key.name;
             let says = |text: String| all.iter().any(|mistake| mistake.what.contains(&text));
             let is_missing = says(format!("`{prefix}{name}` is missing"));
             let is_named = is_missing || says(format!("`{name}`")) || says(format!("[{name}]"));
             match key.fallback {
-                Fallback::Required if !is_named => {
+                KeyDefault::Required if !is_named => {
                     Some(format!("`{name}` is optional. Remove .required()"))
                 }
-                Fallback::None | Fallback::Value(_) | Fallback::Described(_) if is_missing => {
+                KeyDefault::None | KeyDefault::Value(_) | KeyDefault::Described(_)
+                    if is_missing =>
+                {
                     Some(format!("`{name}` is required. Add .required()"))
                 }
-                Fallback::Required
-                | Fallback::None
-                | Fallback::Value(_)
-                | Fallback::Described(_) => None,
+                KeyDefault::Required
+                | KeyDefault::None
+                | KeyDefault::Value(_)
+                | KeyDefault::Described(_) => None,
             }
         };
         section.keys.iter().filter_map(difference).collect()

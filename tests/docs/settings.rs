@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use config::schema::{Document, Fallback, Key, Shape};
-use mapping::Kind;
+use config::schema::{KeyDefault, TomlFileKind, TomlKeySpec, ValueType};
+use mapping::ColumnRoleKind;
 
 use super::pages::{generated, generated_file, page, table};
 use crate::support::command::Place;
@@ -14,8 +14,8 @@ pub struct Section<'k> {
     /// The headers that lead to the table, ending with its own, such as `[[lookup]]` and `[lookup.paging]`.
     pub headers: Vec<String>,
     /// The key whose value it is. The top of the file has none.
-    pub key: Option<&'k Key>,
-    pub keys: &'k [Key],
+    pub key: Option<&'k TomlKeySpec>,
+    pub keys: &'k [TomlKeySpec],
 }
 
 impl Section<'_> {
@@ -37,7 +37,7 @@ impl Section<'_> {
 }
 
 /// Returns the top of a file and every table in it that has a fixed set of keys.
-pub fn sections(keys: &[Key]) -> Vec<Section<'_>> {
+pub fn sections(keys: &[TomlKeySpec]) -> Vec<Section<'_>> {
     with_descendants(Section {
         headers: Vec::new(),
         key: None,
@@ -52,19 +52,19 @@ fn with_descendants(section: Section<'_>) -> Vec<Section<'_>> {
     all
 }
 
-fn child<'k>(parent: &Section<'k>, key: &'k Key) -> Option<Section<'k>> {
+fn child<'k>(parent: &Section<'k>, key: &'k TomlKeySpec) -> Option<Section<'k>> {
     let path = format!("{}.{}", parent.path(), key.name);
     let path = path.trim_start_matches('.');
-    let (header, keys) = if let Shape::Table(keys)
-    | Shape::OneOrMore(keys)
-    | Shape::Relation(keys)
-    | Shape::Step(keys) = &key.shape
+    let (header, keys) = if let ValueType::Table(keys)
+    | ValueType::OneOrMore(keys)
+    | ValueType::Relation(keys)
+    | ValueType::Step(keys) = &key.shape
     {
         (format!("[{path}]"), keys)
-    } else if let Shape::Tables(keys) = &key.shape {
+    } else if let ValueType::Tables(keys) = &key.shape {
         (format!("[[{path}]]"), keys)
-    } else if let Shape::Map(name, values) = &key.shape
-        && let Shape::Table(keys) = values.as_ref()
+    } else if let ValueType::Map(name, values) = &key.shape
+        && let ValueType::Table(keys) = values.as_ref()
     {
         (format!("[{path}.{name}]"), keys)
     } else {
@@ -84,48 +84,50 @@ fn choices(words: &[&str]) -> String {
     words.join(", ")
 }
 
-fn type_name(shape: &Shape) -> String {
+fn type_name(shape: &ValueType) -> String {
     let name = match shape {
-        Shape::Choice(words) => return choices(words),
-        Shape::Role(Kind::Setting(words)) => return choices(words),
-        Shape::Map(name, values) => return format!("{name} = {}", type_name(values)),
-        Shape::Text | Shape::Role(Kind::Zone) => "string",
-        Shape::Texts | Shape::Role(Kind::Words) => "list of strings",
-        Shape::TextOrTexts => "string or list",
-        Shape::Duration | Shape::Role(Kind::Duration) => "duration",
-        Shape::Integer => "integer",
-        Shape::Integers => "list of integers",
-        Shape::Boolean => "boolean",
-        Shape::Pointer => "pointer",
-        Shape::Pointers => "list of pointers",
-        Shape::Scalars => "value or list",
-        Shape::Row => "row",
-        Shape::Rows => "row or list of rows",
-        Shape::Table(_) | Shape::Relation(_) | Shape::Step(_) => "table",
-        Shape::Tables(_) => "list of tables",
-        Shape::OneOrMore(_) => "table or list of tables",
-        Shape::Role(Kind::Id) => "id",
-        Shape::Role(Kind::Text) => "text",
-        Shape::Role(Kind::Scope) => "scope",
-        Shape::Role(Kind::ProviderKey) => "text or template",
-        Shape::Role(Kind::Serial | Kind::Amount | Kind::Number) => "number",
-        Shape::Role(Kind::Time) => "time",
-        Shape::Role(Kind::State) => "state",
-        Shape::Role(Kind::Filter) => "condition",
-        Shape::Role(Kind::Link) => "[link](#the-link)",
-        Shape::Role(Kind::Points) => "points",
+        ValueType::Choice(words) => return choices(words),
+        ValueType::Role(ColumnRoleKind::Setting(words)) => return choices(words),
+        ValueType::Map(name, values) => return format!("{name} = {}", type_name(values)),
+        ValueType::Text | ValueType::Role(ColumnRoleKind::Zone) => "string",
+        ValueType::Texts | ValueType::Role(ColumnRoleKind::Words) => "list of strings",
+        ValueType::TextOrTexts => "string or list",
+        ValueType::Duration | ValueType::Role(ColumnRoleKind::Duration) => "duration",
+        ValueType::Integer => "integer",
+        ValueType::Integers => "list of integers",
+        ValueType::Boolean => "boolean",
+        ValueType::Pointer => "pointer",
+        ValueType::Pointers => "list of pointers",
+        ValueType::Scalars => "value or list",
+        ValueType::Row => "row",
+        ValueType::Rows => "row or list of rows",
+        ValueType::Table(_) | ValueType::Relation(_) | ValueType::Step(_) => "table",
+        ValueType::Tables(_) => "list of tables",
+        ValueType::OneOrMore(_) => "table or list of tables",
+        ValueType::Role(ColumnRoleKind::Id) => "id",
+        ValueType::Role(ColumnRoleKind::Text) => "text",
+        ValueType::Role(ColumnRoleKind::Scope) => "scope",
+        ValueType::Role(ColumnRoleKind::ProviderKey) => "text or template",
+        ValueType::Role(
+            ColumnRoleKind::Serial | ColumnRoleKind::Amount | ColumnRoleKind::Number,
+        ) => "number",
+        ValueType::Role(ColumnRoleKind::Time) => "time",
+        ValueType::Role(ColumnRoleKind::State) => "state",
+        ValueType::Role(ColumnRoleKind::Filter) => "condition",
+        ValueType::Role(ColumnRoleKind::Link) => "[link](#the-link)",
+        ValueType::Role(ColumnRoleKind::Points) => "points",
     };
     name.to_owned()
 }
 
-fn key_table(keys: &[Key]) -> String {
-    let row = |key: &Key| {
+fn key_table(keys: &[TomlKeySpec]) -> String {
+    let row = |key: &TomlKeySpec| {
         let alias = key.alias.map(|alias| format!(" or `{alias}`"));
         let default = match &key.fallback {
-            Fallback::None => "–".to_owned(),
-            Fallback::Required => "**required**".to_owned(),
-            Fallback::Value(value) => format!("`{value}`"),
-            Fallback::Described(words) => (*words).to_owned(),
+            KeyDefault::None => "–".to_owned(),
+            KeyDefault::Required => "**required**".to_owned(),
+            KeyDefault::Value(value) => format!("`{value}`"),
+            KeyDefault::Described(words) => (*words).to_owned(),
         };
         [
             format!("`{}`{}", key.name, alias.unwrap_or_default()),
@@ -164,12 +166,12 @@ fn reference(all: &[Section<'_>]) -> String {
 fn the_json_schemas_are_current_and_are_what_the_command_prints() {
     for (document, file, words) in [
         (
-            Document::Configuration,
+            TomlFileKind::Configuration,
             "docs/unstuck.schema.json",
             &["config-schema"][..],
         ),
         (
-            Document::Adapter,
+            TomlFileKind::Adapter,
             "docs/adapter.schema.json",
             &["config-schema", "--adapter"],
         ),
@@ -187,7 +189,7 @@ fn the_json_schemas_are_current_and_are_what_the_command_prints() {
 
 #[test]
 fn the_page_of_the_configuration_is_current() {
-    let keys = Document::Configuration.keys();
+    let keys = TomlFileKind::Configuration.keys();
     let mut all = sections(&keys);
     all.retain(|section| !section.path().starts_with("schemas"));
     generated("docs/configuration.md", "keys", &reference(&all));
@@ -195,14 +197,14 @@ fn the_page_of_the_configuration_is_current() {
 
 #[test]
 fn the_page_of_adapters_is_current() {
-    let keys = Document::Adapter.keys();
+    let keys = TomlFileKind::Adapter.keys();
     generated("docs/adapter.md", "keys", &reference(&sections(&keys)));
 }
 
 #[test]
 fn the_page_of_mappings_is_current() {
     let name = "docs/mapping.md";
-    let keys = Document::Configuration.keys();
+    let keys = TomlFileKind::Configuration.keys();
     let all = sections(&keys);
     let keys_of = |path: &str| {
         all.iter()
@@ -218,7 +220,7 @@ fn the_page_of_mappings_is_current() {
         &key_table(keys_of("schemas.NAME.finish.adopt")),
     );
 
-    let relation = |key: &Key| {
+    let relation = |key: &TomlKeySpec| {
         let roles = key_table(keys_of(&format!("schemas.NAME.tables.{}", key.name)));
         format!("### {}\n\n{}\n\n{roles}", key.name, key.description)
     };

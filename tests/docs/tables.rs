@@ -6,7 +6,7 @@ use super::pages::{generated, page, root};
 
 #[test]
 fn the_table_of_keys_is_current() {
-    generated("docs/keys.md", "keys", &keymap::markdown());
+    generated("docs/keys.md", "keys", &keymap::keymap_markdown());
 }
 
 #[test]
@@ -14,7 +14,7 @@ fn the_table_of_incidents_is_current() {
     generated(
         "docs/first-incident.md",
         "stories",
-        &demo::incident::markdown(),
+        &demo::incident::incidents_markdown_table(),
     );
 }
 

@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use config::ConfigInputs;
-use config::settings::{DATABASE_URL, Settings};
+use config::ConfigSearchLocations;
+use config::settings::{DATABASE_URL_VARIABLE, Settings};
 use regex::Regex;
-use unstuck::cli::args::Common;
-use unstuck::cli::install::INSTALL_URL;
+use unstuck::cli::args::CommonArgs;
+use unstuck::cli::install::INSTALL_URL_VARIABLE;
 
 use super::pages::{code_words, generated, page, pages, table};
 
@@ -15,7 +15,7 @@ const PAGE: &str = "docs/environment.md";
 
 /// The variables that are used outside the settings.
 const OUTSIDE_SETTINGS: [&str; 6] = [
-    INSTALL_URL,
+    INSTALL_URL_VARIABLE,
     "TERM",
     "UNSTUCK_FINISH_ENVIRONMENT",
     "UNSTUCK_LAB_SERVER_URL",
@@ -38,28 +38,30 @@ fn read_by_settings(address: &str) -> BTreeSet<String> {
     let variable = |name: &str| {
         names.borrow_mut().insert(name.to_owned());
         match name {
-            DATABASE_URL => Some(address.to_owned()),
+            DATABASE_URL_VARIABLE => Some(address.to_owned()),
             "HOME" | "PGSYSCONFDIR" => Some(empty.path().display().to_string()),
             _ => None,
         }
     };
-    let inputs = ConfigInputs {
+    let inputs = ConfigSearchLocations {
         variable: &variable,
         here: empty.path(),
         system: empty.path(),
     };
-    let config = config::load(None, &inputs).unwrap();
-    Settings::resolve(&Common::default().overrides(), config, &variable).unwrap();
+    let config = config::load_config(None, &inputs).unwrap();
+    Settings::resolve(&CommonArgs::default().config_overrides(), config, &variable).unwrap();
     names.take()
 }
 
 /// Returns the variable of each credential, with the name of its adapter.
 fn adapter_secrets() -> Vec<(String, &'static str)> {
     let secret = Regex::new("(?m)^\\w*env = \"(\\w+)\"").unwrap();
-    let secrets = provider::BUILT_IN.iter().flat_map(|(adapter, text)| {
-        let variables = secret.captures_iter(text);
-        variables.map(move |found| (found[1].to_owned(), *adapter))
-    });
+    let secrets = provider::BUILT_IN_ADAPTERS
+        .iter()
+        .flat_map(|(adapter, text)| {
+            let variables = secret.captures_iter(text);
+            variables.map(move |found| (found[1].to_owned(), *adapter))
+        });
     secrets.collect()
 }
 

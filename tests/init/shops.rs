@@ -45,7 +45,11 @@ const BAKERY: &str = r#"
     SELECT g, 'card', 'Settled', 1000, 'pi_B' || g, (now() AT TIME ZONE 'UTC') - interval '39 minutes' FROM generate_series(1, 4) g"#;
 
 /// The rows that a mapping's payments have, as JSON objects.
-async fn select(database: &demo::cluster::LabDatabase, text: &str, roles: &[&str]) -> Vec<Value> {
+async fn select(
+    database: &demo::cluster::TemporaryDatabase,
+    text: &str,
+    roles: &[&str],
+) -> Vec<Value> {
     use sqlx::ConnectOptions as _;
     let file: toml::Value = toml::from_str(text).unwrap();
     let (_, schema) = file["schemas"].as_table().unwrap().iter().next().unwrap();

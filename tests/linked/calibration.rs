@@ -1,6 +1,6 @@
 //! An empty response counts only after the provider has found payments that are known to be paid.
 
-use engine::calibration::calibrate;
+use engine::calibration::calibrate_provider;
 use payments::calibration::Calibration;
 use payments::evidence::Absence;
 use serde_json::json;
@@ -41,7 +41,7 @@ async fn rows_in_another_time_zone_prove_nothing() {
             .await;
         shop.pay(&number.to_string(), 2_000 + 7 * 60, &json!({}));
     }
-    let report = calibrate(&shop.store, &shop.provider()).await;
+    let report = calibrate_provider(&shop.store, &shop.provider()).await;
     assert!(
         report.calibration.describe().contains("time_zone"),
         "{report:?}"
@@ -54,9 +54,9 @@ async fn a_calibration_is_made_once() {
     shop.add_row(1, "paid", "pi_1", 600).await;
     shop.pay("1", 600, &json!({}));
     let provider = shop.provider();
-    let report = calibrate(&shop.store, &provider).await;
+    let report = calibrate_provider(&shop.store, &provider).await;
     assert!(shop.stripe.take_requests() > 0);
-    assert_eq!(calibrate(&shop.store, &provider).await, report);
+    assert_eq!(calibrate_provider(&shop.store, &provider).await, report);
     assert_eq!(shop.stripe.take_requests(), 0);
 }
 

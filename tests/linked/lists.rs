@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use engine::account::{Account, Setup};
-use engine::ask_provider::{Basis, ask_provider};
+use engine::account::{Account, ProviderAccountSetup};
+use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use payments::evidence::{Class, Evidence};
 use payments::ids::{Operator, RecordId};
 use payments::query::Query;
@@ -33,30 +33,39 @@ async fn after_a_crash() -> (Shop, Arc<Account>) {
         shop.pay(&number.to_string(), 20, &fields_for(number));
     }
     let provider = Arc::new(shop.provider());
-    let account = Account::new(Setup::in_memory(provider, "shop", Arc::clone(&shop.store)));
+    let account = Account::new(ProviderAccountSetup::in_memory(
+        provider,
+        "shop",
+        Arc::clone(&shop.store),
+    ));
     (shop, account)
 }
 
-async fn look_up_all(shop: &Shop, account: &Account, basis: Basis) -> Vec<Evidence> {
+async fn look_up_all(shop: &Shop, account: &Account, basis: EvidenceFreshness) -> Vec<Evidence> {
     let mut queries = Vec::new();
     for number in STUCK {
         let id = RecordId::new("payment", number.to_string());
-        let facts = shop.store.record_facts(&id).await.unwrap().unwrap();
-        queries.push(Query::about(&facts.detail, Operator::new("kim")));
+        let facts = shop
+            .store
+            .load_record_with_history(&id)
+            .await
+            .unwrap()
+            .unwrap();
+        queries.push(Query::for_record(&facts.detail, Operator::new("kim")));
     }
-    ask_provider(&shop.store, account, &queries, basis).await
+    ask_provider_about_payments(&shop.store, account, &queries, basis).await
 }
 
 #[tokio::test]
 async fn a_batch_reads_its_charges_again_from_one_list() {
     let (shop, account) = after_a_crash().await;
-    let planned = look_up_all(&shop, &account, Basis::Saved).await;
+    let planned = look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
     for evidence in &planned {
         assert!(evidence.is_from_saved_evidence(), "{evidence:?}");
     }
     shop.stripe.take_requests();
 
-    let read = look_up_all(&shop, &account, Basis::FreshInBulk).await;
+    let read = look_up_all(&shop, &account, EvidenceFreshness::FreshInBulk).await;
     for (number, evidence) in STUCK.zip(&read) {
         assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
         assert!(!evidence.is_from_saved_evidence());
@@ -68,11 +77,11 @@ async fn a_batch_reads_its_charges_again_from_one_list() {
 #[tokio::test]
 async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     let (shop, account) = after_a_crash().await;
-    look_up_all(&shop, &account, Basis::Saved).await;
+    look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
     shop.stripe.refund("10", 4_900);
     shop.pay("again", 0, &fields_for(11));
 
-    let read = look_up_all(&shop, &account, Basis::FreshInBulk).await;
+    let read = look_up_all(&shop, &account, EvidenceFreshness::FreshInBulk).await;
     assert_eq!(read[0].charges()[0].class, Class::Reversed);
     assert_eq!(read[1].charges().len(), 2, "{:?}", read[1]);
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);

@@ -1,6 +1,6 @@
 //! Every id that a shop may store leads to the money.
 
-use engine::calibration::calibrate;
+use engine::calibration::calibrate_provider;
 use engine::clock;
 use payments::evidence::{Absence, Class, DisputeState, RefundState};
 use payments::ids::ProviderRef;
@@ -56,7 +56,7 @@ async fn each_kind_of_stored_id_finds_its_charge() {
         shop.add_row(number, "new", stored, 600).await;
         let evidence = shop.look_up(number).await;
         assert_eq!(charges(&evidence), [expected], "{evidence:?}");
-        assert!(evidence.charges()[0].is(&ProviderRef::new(stored)));
+        assert!(evidence.charges()[0].is_known_by_id(&ProviderRef::new(stored)));
     }
 }
 
@@ -115,7 +115,10 @@ async fn disputes_refunds_and_holds_are_read() {
         };
         assert_eq!((hit.class, hit.details.dispute), (class, Some(state)));
     }
-    let changes = shop.provider().changed_in(last_hours(), None).await;
+    let changes = shop
+        .provider()
+        .list_refunded_or_disputed(last_hours(), None)
+        .await;
     assert_eq!(changes.unwrap().charges.len(), 3);
 
     shop.add_row(4, "paid", "pi_back", 9_000).await;
@@ -154,14 +157,20 @@ async fn a_listing_names_the_session_of_each_charge_with_few_requests() {
     let declined = json!({"status": "failed", "payment_intent": "pi_1"});
     shop.add_object("ch_declined", 102, &declined);
     let provider = shop.provider();
-    calibrate(&shop.store, &provider).await;
-    let pages = provider.charges_made(last_hours().into()).await.unwrap();
+    calibrate_provider(&shop.store, &provider).await;
+    let pages = provider
+        .list_next_charge_pages(last_hours().into())
+        .await
+        .unwrap();
     assert_eq!(pages.requests, 3, "charges, sessions, and the late session");
     let (declined, paid) = pages.charges.split_last().unwrap();
     assert_eq!(declined.provider_ref.as_str(), "ch_declined");
     assert_eq!(paid.len(), 8);
     for charge in paid {
         let session = charge.provider_ref.as_str().replace("pi_", "cs_");
-        assert!(charge.is(&ProviderRef::new(session)), "{charge:?}");
+        assert!(
+            charge.is_known_by_id(&ProviderRef::new(session)),
+            "{charge:?}"
+        );
     }
 }

@@ -88,12 +88,15 @@ fn first_step(ran: &Ran, field: &str) -> String {
 async fn the_orders_only_charge_is_adopted_with_approval_and_an_own_one_without() {
     let mut shop = Shop::open().await;
     let owner = StoreOptions::new(shop.ground.database.admin_options());
-    let script = install::script(Some(&described(MAPPING)), &owner).await;
-    install::apply(&owner, &script.unwrap(), &demo())
+    let script = install::generate_install_script(Some(&described(MAPPING)), &owner).await;
+    install::execute_install_script(&owner, &script.unwrap(), &demo())
         .await
         .unwrap();
     let role = shop.store.connect().await.unwrap().role;
-    let grant = format!("GRANT unstuck_operator TO {}", demo::sql::ident(&role));
+    let grant = format!(
+        "GRANT unstuck_operator TO {}",
+        demo::sql::quote_identifier(&role)
+    );
     shop.ground.run(&grant).await;
     shop.add_row(1, "paid", "pi_1", 9_000).await;
     shop.add_row(2, "new", "", 600).await;

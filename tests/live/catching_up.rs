@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use engine::account::Account;
 use engine::clock;
-use engine::live::{Cadence, Reconciler};
-use payments::live::{Status, Summary};
+use engine::live::{Reconciler, ReconciliationRunMode};
+use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 use super::{HOUR, Shop, findings, setup};
 
 /// Updates once, with rounds that are out of time after their first list.
-async fn update_once(shop: &Shop, cadence: Cadence) -> Summary {
+async fn update_once(shop: &Shop, cadence: ReconciliationRunMode) -> LiveReconciliationSummary {
     let databases = vec![("shop".to_owned(), shop.store())];
     let account = Account::new(setup(&shop.stripe, databases));
-    let mut reconciler = Reconciler::new(account, cadence).with_round_time(Duration::ZERO);
-    reconciler.update(clock::now().0).await.remove(0)
+    let mut reconciler = Reconciler::new(account, cadence).with_round_time_limit(Duration::ZERO);
+    reconciler.update_results(clock::now().0).await.remove(0)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -30,14 +30,18 @@ async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
     shop.row(9_000, "", "open", 10 * HOUR).await;
     shop.pay("9000", Some(9_000), 10 * HOUR);
 
-    let partial = update_once(&shop, Cadence::Once).await;
-    assert_eq!(partial.status, Status::CatchingUp);
-    assert!(partial.progress(clock::now().0).is_some());
+    let partial = update_once(&shop, ReconciliationRunMode::Once).await;
+    assert_eq!(partial.status, LiveReconciliationStatus::CatchingUp);
+    assert!(
+        partial
+            .describe_unfinished_progress(clock::now().0)
+            .is_some()
+    );
     assert_eq!(findings(&partial), Vec::<String>::new());
 
-    let whole = update_once(&shop, Cadence::UntilComplete).await;
-    assert_eq!(whole.status, Status::Compared);
-    assert_eq!(whole.progress(clock::now().0), None);
+    let whole = update_once(&shop, ReconciliationRunMode::UntilComplete).await;
+    assert_eq!(whole.status, LiveReconciliationStatus::Compared);
+    assert_eq!(whole.describe_unfinished_progress(clock::now().0), None);
     let found = findings(&whole);
     assert!(
         found.len() == 1 && found[0].starts_with("pi_9000 "),

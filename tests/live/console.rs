@@ -1,11 +1,12 @@
 //! Live reconciliation on the console's screens.
 
-use console::Acting;
+use console::WriteMode;
 use monitor::snapshot::Snapshot;
 use payments::calibration::Calibration;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{
-    Finding, FindingKind, SetAside, Status, Summary, UnfinishedWindow, rule_reports,
+    Finding, FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, NoRiskPaymentCounts,
+    PartialReconciliationPolicy, reconciliation_rule_reports,
 };
 use payments::money::Money;
 use payments::query::Window;
@@ -13,26 +14,29 @@ use payments::query::Window;
 use crate::support::console::Console;
 use crate::support::scenario::{ago, calm, noon};
 
-fn compared() -> Summary {
-    Summary {
+fn compared() -> LiveReconciliationSummary {
+    LiveReconciliationSummary {
         calibration: Some(Calibration::Confirmed),
         compared: Some(Window {
             from: ago(72 * 3_600 + 120),
             to: ago(120),
         }),
         expires_at: Some(noon()),
-        ..Summary::without_comparison(ProviderName::new("acme-psp"), Status::Compared)
+        ..LiveReconciliationSummary::without_reconciliation(
+            ProviderName::new("acme-psp"),
+            LiveReconciliationStatus::Compared,
+        )
     }
 }
 
-fn showing(summary: Summary, acting: Acting) -> Console {
+fn showing(summary: LiveReconciliationSummary, acting: WriteMode) -> Console {
     let live = vec![summary];
     let snapshot = Snapshot {
-        rules: rule_reports(&live, UnfinishedWindow::HoldsSoFar, noon()),
+        rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
         live,
-        set_aside: Some(SetAside {
+        set_aside: Some(NoRiskPaymentCounts {
             abandoned: 12,
-            ..SetAside::default()
+            ..NoRiskPaymentCounts::default()
         }),
         ..calm()
     };
@@ -41,7 +45,7 @@ fn showing(summary: Summary, acting: Acting) -> Console {
 
 #[test]
 fn ok_names_the_window_its_age_and_the_abandoned_payments() {
-    showing(compared(), Acting::Off)
+    showing(compared(), WriteMode::Off)
         .shows("Nothing stuck")
         .shows("last 72 h compared 2 min ago")
         .shows("12 abandoned or declined");
@@ -49,14 +53,16 @@ fn ok_names_the_window_its_age_and_the_abandoned_payments() {
 
 #[test]
 fn a_comparison_that_has_not_ended_or_is_overdue_is_not_known() {
-    let not_started =
-        Summary::without_comparison(ProviderName::new("acme-psp"), Status::NotStarted);
-    let overdue = Summary {
+    let not_started = LiveReconciliationSummary::without_reconciliation(
+        ProviderName::new("acme-psp"),
+        LiveReconciliationStatus::NotStarted,
+    );
+    let overdue = LiveReconciliationSummary {
         expires_at: Some(ago(1)),
         ..compared()
     };
     for summary in [not_started, overdue] {
-        showing(summary, Acting::Off)
+        showing(summary, WriteMode::Off)
             .shows("Live reconciliation NOT KNOWN")
             .shows_not("Nothing stuck");
     }
@@ -77,7 +83,7 @@ fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
         detail: "no payment of ours has this charge".to_owned(),
         dashboard: Some("https://dashboard.acme.example/ch_7".to_owned()),
     };
-    let summary = Summary {
+    let summary = LiveReconciliationSummary {
         findings: vec![finding],
         ..compared()
     };
@@ -90,15 +96,15 @@ fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
         console
     };
     let link = "https://dashboard.acme.example/ch_7";
-    let mut rules = showing(summary.clone(), Acting::Off);
+    let mut rules = showing(summary.clone(), WriteMode::Off);
     rules.keys("5<Enter>").shows(link).keys("c");
     assert_eq!(rules.copied.last().map(String::as_str), Some(link));
 
-    open(Acting::Off)
+    open(WriteMode::Off)
         .shows("--act")
         .shows_not("Acknowledge a finding");
 
-    let mut console = open(Acting::On);
+    let mut console = open(WriteMode::On);
     console
         .shows("ch_7 (EUR 5.00)")
         .keys("<Enter><Enter>")

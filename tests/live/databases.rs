@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use engine::live::{Feed, Reconciler};
-use payments::live::Status;
+use engine::live::{Reconciler, ReconciliationFeed};
+use payments::live::LiveReconciliationStatus;
 
 use super::{HOUR, Shop, findings, reconciler, start_stripe, update};
 
@@ -34,10 +34,12 @@ async fn each_database_shows_its_findings_and_a_failed_one_hides_none_of_the_oth
     eu.ground.run("ALTER TABLE pays RENAME TO gone").await;
     let shown = update(&mut reconciler, 0).await;
     assert!(
-        matches!(shown[0].status, Status::NotKnown { .. }),
+        matches!(shown[0].status, LiveReconciliationStatus::NotKnown { .. }),
         "{shown:?}"
     );
-    assert!(matches!(&shown[1].status, Status::Partial { why } if why.contains("eu")));
+    assert!(
+        matches!(&shown[1].status, LiveReconciliationStatus::Partial { why } if why.contains("eu"))
+    );
     assert_eq!(findings(&shown[1]), ["pi_110 not_recorded"]);
     assert_eq!(shown[1].compared, None, "the position waits for all");
 
@@ -58,7 +60,9 @@ async fn each_database_shows_its_findings_and_a_failed_one_hides_none_of_the_oth
         .await;
     us.set(110, "state = 'paid'").await;
     let shown = update(&mut reconciler, 600).await;
-    assert!(matches!(&shown[0].status, Status::NotKnown { why } if why.contains("row security")));
+    assert!(
+        matches!(&shown[0].status, LiveReconciliationStatus::NotKnown { why } if why.contains("row security"))
+    );
     assert_eq!(
         findings(&shown[0]),
         ["pi_10 not_recorded", "pi_lost not_recorded"]
@@ -93,9 +97,9 @@ async fn a_slow_database_delays_no_finding_of_the_others_and_loses_none_of_its_o
     us.set(101, "state = 'failed'").await;
     eu.set(1, "state = 'failed'").await;
     eu.ground.run("SELECT setval('gate', 0)").await;
-    let of_us = Feed {
+    let of_us = ReconciliationFeed {
         subscriptions: reconciler.subscriptions().split_off(1),
-        ..Feed::default()
+        ..ReconciliationFeed::default()
     };
     let meanwhile = async {
         while findings(&of_us.summaries()[0]).len() < 3 {
@@ -105,6 +109,6 @@ async fn a_slow_database_delays_no_finding_of_the_others_and_loses_none_of_its_o
     };
     tokio::join!(update(&mut reconciler, 300), meanwhile);
     let shown = update(&mut reconciler, 400).await;
-    assert_eq!(shown[0].status, Status::Compared);
+    assert_eq!(shown[0].status, LiveReconciliationStatus::Compared);
     assert!(findings(&shown[0]).contains(&"pi_1 not_recorded".to_owned()));
 }

@@ -1,6 +1,6 @@
 //! What is a finding, and when it ends.
 
-use payments::live::Status;
+use payments::live::LiveReconciliationStatus;
 use serde_json::json;
 
 use super::{HOUR, Shop, findings, found, update};
@@ -205,7 +205,7 @@ async fn a_provider_that_fails_ends_no_finding_and_moves_no_position() {
     shop.stripe.set_fault(Some(Fault::Outage));
     let during = update(&mut reconciler, 600).await.remove(0);
     assert!(
-        matches!(during.status, Status::NotKnown { .. }),
+        matches!(during.status, LiveReconciliationStatus::NotKnown { .. }),
         "{during:?}"
     );
     assert_eq!(findings(&during), ["pi_lost not_recorded"]);

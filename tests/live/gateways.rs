@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use engine::account::{Account, Setup};
+use engine::account::{Account, ProviderAccountSetup};
 use engine::clock;
-use engine::live::{Cadence, Persistence, Reconciler};
-use payments::live::{Gap, Status};
+use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
+use payments::live::{LiveReconciliationStatus, ReconciliationBlindSpot};
 use payments::policy::Policy;
 use payments::time::{Instant, Seconds, age};
-use provider::{HttpProvider, Limits};
+use provider::{HttpProvider, ProviderRequestLimits};
 use store::postgres::PgStore;
 
 use super::{MAPPING, TABLES, findings, found, update};
@@ -40,25 +40,27 @@ impl Shop {
             ground.run(&insert).await;
         }
         let server = MockServer::start(respond).await;
-        let adapter = provider::built_in(name).unwrap().at(server.url());
-        let limits = Limits {
+        let adapter = provider::built_in_adapter(name)
+            .unwrap()
+            .with_base_address(server.url());
+        let limits = ProviderRequestLimits {
             per_second: 500,
-            ..Limits::default()
+            ..ProviderRequestLimits::default()
         };
         let provider = HttpProvider::open(adapter, &|_| Some("made-up".to_owned()), limits);
         let mut options = ground.options();
         options.mapping = Some(Arc::new(described(MAPPING)));
         let store = Arc::new(PgStore::new(options));
         let reconciler = Reconciler::new(
-            Account::new(Setup {
+            Account::new(ProviderAccountSetup {
                 provider: Arc::new(provider.unwrap()),
                 other_providers: Vec::new(),
                 policy: Policy::default(),
                 databases: vec![("shop".to_owned(), Arc::clone(&store))],
-                persistence: Persistence::Memory,
+                persistence: ReconciliationPersistence::Memory,
                 unselected_databases: Vec::new(),
             }),
-            Cadence::Once,
+            ReconciliationRunMode::Once,
         );
         Self {
             _ground: ground,
@@ -138,12 +140,15 @@ async fn paypal_is_compared_up_to_the_end_of_its_list() {
     ];
     let mut shop = Shop::open("paypal", &rows, paypal).await;
     let now = clock::now().0;
-    let summary = shop.reconciler.update(now).await.remove(0);
+    let summary = shop.reconciler.update_results(now).await.remove(0);
     let lag = Seconds(3 * 3_600);
     let since = lag.before(now);
-    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
     assert_eq!(summary.compared.unwrap().to, since);
-    assert_eq!(summary.not_covered, [Gap::NewestCharges { since, lag }]);
+    assert_eq!(
+        summary.not_covered,
+        [ReconciliationBlindSpot::NewestCharges { since, lag }]
+    );
     assert_eq!(findings(&summary), ["O2 refunded", "O3 not_recorded"]);
     assert_eq!(
         shop.count_abandoned().await,
@@ -180,10 +185,13 @@ async fn a_late_chargeback_is_found_and_a_refused_list_is_named() {
     let rows = [(1, "main", "paid", 9), (2, "old", "paid", 500)];
     let mut shop = Shop::open("square", &rows, square).await;
     let summary = update(&mut shop.reconciler, 0).await.remove(0);
-    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
     assert_eq!(findings(&summary), ["old charged_back"]);
     let name = "refunds".to_owned();
-    assert_eq!(summary.not_covered, [Gap::RefusedList { name }]);
+    assert_eq!(
+        summary.not_covered,
+        [ReconciliationBlindSpot::RefusedList { name }]
+    );
 }
 
 #[tokio::test]
@@ -197,7 +205,7 @@ async fn a_list_that_lacks_a_known_charge_proves_nothing() {
     for later in [0, 300] {
         let status = update(&mut shop.reconciler, later).await.remove(0).status;
         assert!(
-            matches!(&status, Status::NotKnown { why } if why.contains("elsewhere")),
+            matches!(&status, LiveReconciliationStatus::NotKnown { why } if why.contains("elsewhere")),
             "{status:?}"
         );
         assert_eq!(shop.count_abandoned().await, 0);
@@ -235,9 +243,9 @@ async fn without_a_list_each_row_is_asked_about_and_final_answers_are_kept() {
     ];
     let mut shop = Shop::open("midtrans", &rows, midtrans).await;
     let summary = update(&mut shop.reconciler, 0).await.remove(0);
-    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
     assert_eq!(findings(&summary), ["t2 not_recorded", "t4 charged_back"]);
-    assert_eq!(summary.not_covered, [Gap::NoList]);
+    assert_eq!(summary.not_covered, [ReconciliationBlindSpot::NoList]);
     assert_eq!(shop.count_abandoned().await, 3);
 
     shop.server.take_requests();
@@ -262,7 +270,10 @@ async fn an_empty_response_counts_only_after_a_paid_row_was_found_by_reference()
     let summary = update(&mut shop.reconciler, 0).await.remove(0);
     assert_eq!(
         summary.not_covered,
-        [Gap::NoList, Gap::UnknownRows { count: 1 }]
+        [
+            ReconciliationBlindSpot::NoList,
+            ReconciliationBlindSpot::UnknownRows { count: 1 }
+        ]
     );
     assert_eq!(shop.count_abandoned().await, 0);
 }
@@ -277,7 +288,7 @@ async fn a_row_whose_look_up_fails_is_not_known_and_hides_no_finding() {
     let mut shop = Shop::open("midtrans", &rows, midtrans).await;
     let summary = update(&mut shop.reconciler, 0).await.remove(0);
     assert!(
-        matches!(summary.status, Status::NotKnown { .. }),
+        matches!(summary.status, LiveReconciliationStatus::NotKnown { .. }),
         "{summary:?}"
     );
     assert_eq!(findings(&summary), ["t2 not_recorded"]);

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use engine::live::{Persistence, storage_key};
-use payments::live::{ChargeEvidence, KeyFormat, ReconciliationState};
-use pgconnect::Address;
-use provider::{HttpProvider, Limits};
+use engine::live::{ReconciliationPersistence, storage_key};
+use payments::live::{ProviderChargeCache, ReconciliationState, ReconciliationStateKeyFormat};
+use pgconnect::PgConnectionSettings;
+use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
@@ -19,21 +19,27 @@ const CONFIGURATION: &str = include_str!("../fixtures/live_state/unstuck.toml");
 
 /// Returns the provider and the database of a configuration, without connecting to either.
 fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
-    let read = config::read(
+    let read = config::parse_config(
         Path::new("unstuck.toml"),
         configuration,
         &|_| unreachable!(),
     );
     let mut config = read.unwrap();
     let secret = |_: &str| Some("rk_test_1".to_owned());
-    let provider = HttpProvider::open(config.providers.remove(0), &secret, Limits::default());
+    let provider = HttpProvider::open(
+        config.providers.remove(0),
+        &secret,
+        ProviderRequestLimits::default(),
+    );
     let url = "postgres://reader@127.0.0.1:55432/shop".into();
-    let mut options = StoreOptions::at(Address::read(Some(&url), &|_| None).unwrap());
+    let mut options = StoreOptions::from_address(
+        PgConnectionSettings::parse_with_environment(Some(&url), &|_| None).unwrap(),
+    );
     options.mapping = Some(Arc::new(config.schemas.remove(0)));
     (provider.unwrap(), Arc::new(PgStore::new(options)))
 }
 
-fn key(format: KeyFormat, configuration: &str) -> String {
+fn key(format: ReconciliationStateKeyFormat, configuration: &str) -> String {
     let (provider, store) = open(configuration);
     storage_key(format, &provider, [&store])
 }
@@ -42,7 +48,11 @@ fn key(format: KeyFormat, configuration: &str) -> String {
 #[tokio::test]
 async fn the_keys_never_change() {
     assert_eq!(
-        [KeyFormat::V1, KeyFormat::V2].map(|format| key(format, CONFIGURATION)),
+        [
+            ReconciliationStateKeyFormat::V1,
+            ReconciliationStateKeyFormat::V2
+        ]
+        .map(|format| key(format, CONFIGURATION)),
         [
             "8d4e0b67cdbb6a8d2e1a06988f6539863e7a14d0e67e8217af483aa402d0b882",
             "a0033e876bc97cc51b254088ef274a849438fbc28b79beb52a5b569725efa4a1"
@@ -52,7 +62,12 @@ async fn the_keys_never_change() {
 
 #[tokio::test]
 async fn the_key_and_the_settings_follow_values_and_not_layout() {
-    let identity = |text: &str| (key(KeyFormat::V2, text), open(text).0.settings_identity());
+    let identity = |text: &str| {
+        (
+            key(ReconciliationStateKeyFormat::V2, text),
+            open(text).0.canonical_settings_text(),
+        )
+    };
     let (key, settings) = identity(CONFIGURATION);
     let commented = CONFIGURATION.replace("]\n", "]\n# A comment.\n");
     assert_eq!(identity(&commented), (key.clone(), settings.clone()));
@@ -69,7 +84,10 @@ fn a_released_state_keeps_its_findings_and_proves_no_period() {
     let stored = include_str!("../fixtures/live_state/format-1.json");
     let state: ReconciliationState = serde_json::from_str(stored).unwrap();
     assert!(state.findings().next().is_some());
-    assert_eq!(*state.evidence(), ChargeEvidence::default());
+    assert_eq!(
+        *state.cached_provider_charges(),
+        ProviderChargeCache::default()
+    );
     assert_eq!(
         serde_json::to_value(state).unwrap()["tracked"],
         serde_json::from_str::<Value>(stored).unwrap()["tracked"]
@@ -83,12 +101,16 @@ async fn a_finding_under_the_earlier_key_moves_to_the_current_one() {
     let directory = tempfile::tempdir().unwrap();
     let stored = || {
         let mut setup = setup(&shop.stripe, vec![("shop".to_owned(), shop.store())]);
-        setup.persistence = Persistence::Stored {
+        setup.persistence = ReconciliationPersistence::Stored {
             directory: Some(directory.path().to_owned()),
         };
         setup
     };
-    let [earlier, current] = [KeyFormat::V1, KeyFormat::V2].map(|format| {
+    let [earlier, current] = [
+        ReconciliationStateKeyFormat::V1,
+        ReconciliationStateKeyFormat::V2,
+    ]
+    .map(|format| {
         let key = storage_key(format, &stored().provider, [&shop.store()]);
         directory.path().join(format!("{key}.json"))
     });

@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
-use console::Acting;
+use console::WriteMode;
 use guard::payment_state::PaymentState;
-use monitor::snapshot::{ScreenDetails, Signal, SignalCount, Snapshot};
-use monitor::survey::{Survey, Surveyed};
+use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
+use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
 use payments::answer::Answer;
 use payments::calibration::Calibration;
 use payments::ids::{OrderId, ProviderName, ProviderRef};
 use payments::live::{
-    Finding, FindingKind, SetAside, Status, Summary, UnfinishedWindow, rule_reports,
+    Finding, FindingKind, LiveReconciliationStatus, LiveReconciliationSummary, NoRiskPaymentCounts,
+    PartialReconciliationPolicy, reconciliation_rule_reports,
 };
-use payments::money::{AtRisk, Count};
-use payments::names::PaymentNames;
+use payments::money::{Count, MoneyAtRisk};
+use payments::names::PaymentDisplayInfo;
 use payments::query::Window;
 use payments::record::{Lease, Record, RecoveryPoint};
 
@@ -54,9 +55,9 @@ fn finding(kind: FindingKind, of: &Record) -> Finding {
     }
 }
 
-fn looked_up(number: u64, state: PaymentState, next: &str) -> Surveyed {
+fn looked_up(number: u64, state: PaymentState, next: &str) -> PaymentLookupSummary {
     let record = payment(number);
-    Surveyed {
+    PaymentLookupSummary {
         id: record.id,
         version: record.version,
         at: ago(5),
@@ -66,14 +67,14 @@ fn looked_up(number: u64, state: PaymentState, next: &str) -> Surveyed {
     }
 }
 
-fn details() -> ScreenDetails {
-    let name = |number: u64| PaymentNames {
+fn details() -> ConsoleOnlySnapshotData {
+    let name = |number: u64| PaymentDisplayInfo {
         order_code: Some(OrderId::new(format!("R10{number}"))),
         email: Some(format!("customer{number}@example.com")),
-        ..PaymentNames::default()
+        ..PaymentDisplayInfo::default()
     };
     let orders = (1..10).map(|number| (OrderId::new(format!("ord{number}")), name(number)));
-    ScreenDetails {
+    ConsoleOnlySnapshotData {
         set_aside: vec![payment(5), payment(6)],
         orders: orders.collect(),
     }
@@ -87,7 +88,7 @@ fn bad_night() -> Snapshot {
         .iter()
         .map(|one| finding(FindingKind::NotRecorded, one));
     let twice = [4, 9].map(|number| finding(FindingKind::ChargedTwice, &payment(number)));
-    let live = vec![Summary {
+    let live = vec![LiveReconciliationSummary {
         calibration: Some(Calibration::Confirmed),
         compared: Some(Window {
             from: ago(72 * 3_600),
@@ -95,7 +96,10 @@ fn bad_night() -> Snapshot {
         }),
         expires_at: Some(noon()),
         findings: charged.chain(twice).collect(),
-        ..Summary::without_comparison(ProviderName::new("acme-psp"), Status::Compared)
+        ..LiveReconciliationSummary::without_reconciliation(
+            ProviderName::new("acme-psp"),
+            LiveReconciliationStatus::Compared,
+        )
     }];
     let unknown = SignalCount {
         signal: Signal::Unknown,
@@ -107,23 +111,23 @@ fn bad_night() -> Snapshot {
         .into_iter()
         .filter(|one| *one != Signal::Unknown);
     Snapshot {
-        at_risk: Some(AtRisk {
+        at_risk: Some(MoneyAtRisk {
             count: Some(unknown.count),
             money: unknown.money.clone(),
-            ..AtRisk::default()
+            ..MoneyAtRisk::default()
         }),
         signals: Answer::known(vec![unknown], noon()),
         signals_off: off.map(|one| (one, "not mapped".to_owned())).collect(),
         stuck: Answer::off("not mapped").into(),
         unknown: Answer::known(stuck, noon()).into(),
         rates: Answer::off("not mapped"),
-        rules: rule_reports(&live, UnfinishedWindow::HoldsSoFar, noon()),
+        rules: reconciliation_rule_reports(&live, PartialReconciliationPolicy::HoldsSoFar, noon()),
         live,
-        set_aside: Some(SetAside {
+        set_aside: Some(NoRiskPaymentCounts {
             abandoned: 2,
-            ..SetAside::default()
+            ..NoRiskPaymentCounts::default()
         }),
-        survey: Some(Arc::new(Survey::new(vec![
+        survey: Some(Arc::new(BackgroundProviderLookups::new(vec![
             looked_up(5, PaymentState::Declined, "fail"),
             looked_up(6, PaymentState::Abandoned, "escalate"),
         ]))),
@@ -133,7 +137,7 @@ fn bad_night() -> Snapshot {
 }
 
 fn console() -> Console {
-    let mut console = Console::with(bad_night(), "ascii", Acting::On);
+    let mut console = Console::with(bad_night(), "ascii", WriteMode::On);
     let all = (1..10).map(payment);
     console.records = all
         .map(|one| (one.id.clone(), record_facts(&one, noon())))
@@ -174,7 +178,7 @@ fn the_line_of_declined_payments_opens_them() {
 
 #[test]
 fn the_plan_includes_a_final_decline_and_no_payment_that_can_still_be_paid() {
-    let planned = console().model.world.to_resume();
+    let planned = console().model.world.ids_for_bulk_resume();
     assert_eq!(planned, [1, 2, 3, 4, 5].map(|number| payment(number).id));
 }
 

@@ -1,8 +1,8 @@
 //! A team's logs and events beside its payments, described as the example configuration does it.
 
-use guard::server::DisabledReason;
+use guard::server::QueryDisabledReason;
 use monitor::snapshot::Signal;
-use payments::evidence::reported::{ReportedChange, Says};
+use payments::evidence::reported::{ChargeChangeKind, ReportedChargeChange};
 use payments::ids::RecordId;
 use payments::time::Seconds;
 use triage::search_term::SearchTerm;
@@ -38,7 +38,8 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
     .await;
     let off = store.connect().await.unwrap().off;
     assert!(
-        off.iter().all(|panel| panel.lack == DisabledReason::Off),
+        off.iter()
+            .all(|panel| panel.lack == QueryDisabledReason::Off),
         "{off:#?}"
     );
     let snapshot = audited(&store).await;
@@ -47,7 +48,7 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
         .rates
         .value()
         .unwrap()
-        .over(Seconds(300), snapshot.db_now);
+        .sum_within_window(Seconds(300), snapshot.db_now);
     assert_eq!(
         (answers.requests, answers.conflict),
         (20, 4),
@@ -71,7 +72,7 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
             .signal_count(Signal::Webhooks)
             .unwrap()
             .count
-            .least(),
+            .lower_bound(),
         1
     );
     let twice = snapshot
@@ -79,13 +80,13 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
         .iter()
         .find(|report| report.rule.id == "I11")
         .unwrap();
-    assert_eq!(twice.money().to_string(), "EUR 10.50");
+    assert_eq!(twice.total_violation_amount().to_string(), "EUR 10.50");
 
     // The refund counts; the forged event does not, though the service applied it.
     let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000002");
-    let reported = ReportedChange::in_timeline(
+    let reported = ReportedChargeChange::from_timeline(
         store
-            .record_facts(&id)
+            .load_record_with_history(&id)
             .await
             .unwrap()
             .unwrap()
@@ -95,11 +96,11 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
     );
     assert_eq!(
         reported.iter().map(|one| one.says).collect::<Vec<_>>(),
-        [Says::Refunded]
+        [ChargeChangeKind::Refunded]
     );
     assert_eq!(
         store
-            .case(&id)
+            .load_support_case(&id)
             .await
             .unwrap()
             .unwrap()
@@ -130,9 +131,9 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
     let broken = snapshot
         .rules
         .iter()
-        .filter(|report| !report.breaches().is_empty());
+        .filter(|report| !report.violations().is_empty());
     let broken: Vec<String> = broken
-        .map(|report| format!("{} {}", report.rule.id, report.money()))
+        .map(|report| format!("{} {}", report.rule.id, report.total_violation_amount()))
         .collect();
     assert_eq!(broken, ["I1 EUR 2.00", "I4 EUR 9.00", "I11 EUR 1.00"]);
     assert_eq!(
@@ -140,13 +141,13 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
             .signal_count(Signal::Webhooks)
             .unwrap()
             .count
-            .least(),
+            .lower_bound(),
         1,
         "the refund waits"
     );
     assert_eq!(
         store
-            .case(&RecordId::new("payment", "1"))
+            .load_support_case(&RecordId::new("payment", "1"))
             .await
             .unwrap()
             .unwrap()
@@ -173,7 +174,10 @@ async fn a_key_leads_to_the_payment_it_names_unless_order_or_day_disagree() {
     )
     .await;
     for key in ["its", "other order", "other day", "no id"] {
-        let found = store.find(&SearchTerm::Id(key.to_owned())).await.unwrap();
+        let found = store
+            .search_payments(&SearchTerm::Id(key.to_owned()))
+            .await
+            .unwrap();
         let expected = if key == "its" {
             RecordId::new("payment", PAYMENT)
         } else {

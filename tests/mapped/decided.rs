@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use guard::action::Request;
-use guard::approval::Need;
+use guard::approval::ApprovalNeed;
 use guard::log::Outcome;
-use guard::plan::draw;
-use guard::plan_line::ReadBack;
-use guard::record_facts::RecordFacts;
+use guard::plan::make_plan;
+use guard::plan_line::EffectCheckResult;
+use guard::record_facts::RecordWithHistory;
 use mapping::Mapping;
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::query::Query;
@@ -42,17 +42,17 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
     let mapping = described(&text);
     let owner = StoreOptions::new(ground.database.admin_options());
     for _ in 0..2 {
-        let script = Box::pin(install::script(Some(&mapping), &owner))
+        let script = Box::pin(install::generate_install_script(Some(&mapping), &owner))
             .await
             .unwrap();
-        Box::pin(install::apply(&owner, &script, &demo()))
+        Box::pin(install::execute_install_script(&owner, &script, &demo()))
             .await
             .unwrap();
     }
     ground
         .run(&format!(
             "GRANT unstuck_operator TO {}",
-            demo::sql::ident(&role)
+            demo::sql::quote_identifier(&role)
         ))
         .await;
     let mut options = ground.options();
@@ -60,15 +60,15 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
     (ground, options, mapping)
 }
 
-async fn facts(store: &PgStore) -> RecordFacts {
+async fn facts(store: &PgStore) -> RecordWithHistory {
     store
-        .record_facts(&RecordId::new("payment", PAYMENT))
+        .load_record_with_history(&RecordId::new("payment", PAYMENT))
         .await
         .unwrap()
         .expect("the payment")
 }
 
-async fn looked_up(store: &PgStore) -> RecordFacts {
+async fn looked_up(store: &PgStore) -> RecordWithHistory {
     found_paid(store, &RecordId::new("payment", PAYMENT)).await
 }
 
@@ -79,7 +79,7 @@ async fn worker(ground: &mut Ground, name: &str) -> PgConnection {
         .create_login(name, &["unstuck_recoverer"])
         .await
         .unwrap();
-    let role = demo::sql::ident(&login.name);
+    let role = demo::sql::quote_identifier(&login.name);
     ground
         .run(&format!(
             "GRANT USAGE ON SCHEMA shop TO {role}; GRANT SELECT, UPDATE ON shop.transfers TO {role}"
@@ -125,7 +125,10 @@ async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
     crate::postgres::installed::is_listed(&store, "installed.txt").await;
-    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(
+        store.installed_schema_differences().await.unwrap(),
+        Vec::<String>::new()
+    );
     // Whoever makes the look for another payment of the order blind, and leaves the mapping's mark in it.
     let made = ground
         .text("SELECT pg_get_functiondef('unstuck.service_paid_by'::regproc)")
@@ -138,7 +141,7 @@ async fn the_list_is_what_an_installation_for_a_mapping_makes() {
         "function service_paid_by(target): changed",
         "function service_version(text, text): changed",
     ];
-    assert_eq!(store.differences().await.unwrap(), changed);
+    assert_eq!(store.installed_schema_differences().await.unwrap(), changed);
 }
 
 #[tokio::test]
@@ -147,7 +150,7 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     let store = PgStore::new(options);
     assert_eq!(store.connect().await.unwrap().read_only, None);
     let (armed, lines) = arm(Request::Resume, &looked_up(&store).await);
-    let outcome = store.act(armed).await;
+    let outcome = store.execute_guarded_change(armed).await;
     assert!(
         matches!(&outcome, Outcome::Done { detail: Some(why), .. } if why.contains("decision 1")),
         "{outcome:?}"
@@ -158,9 +161,9 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
         "the console writes nothing of the service's"
     );
     let decided = lines.last().unwrap();
-    let stored = decided.read_back(&facts(&store).await);
+    let stored = decided.verify_effect(&facts(&store).await);
     assert!(
-        matches!(&stored, ReadBack::Yes(output) if output.contains("waiting for your service")),
+        matches!(&stored, EffectCheckResult::Yes(output) if output.contains("waiting for your service")),
         "{stored:?}"
     );
 
@@ -181,8 +184,8 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     assert_eq!(close(&mut service, id, "finished").await.0, "done");
     assert_eq!(ground.text(STATE).await, "SETTLED b2");
     assert!(matches!(
-        decided.read_back(&facts(&store).await),
-        ReadBack::Yes(_)
+        decided.verify_effect(&facts(&store).await),
+        EffectCheckResult::Yes(_)
     ));
     let whole = "SELECT bool_and(intact AND follows)::text FROM unstuck.log_check";
     assert_eq!(ground.text(whole).await, "true");
@@ -194,7 +197,10 @@ async fn whoever_comes_second_changes_nothing() {
     let store = PgStore::new(options);
     let seen = looked_up(&store).await;
     let (first, second) = (arm(Request::Resume, &seen).0, arm(Request::Resume, &seen).0);
-    let (first, second) = tokio::join!(store.act(first), store.act(second));
+    let (first, second) = tokio::join!(
+        store.execute_guarded_change(first),
+        store.execute_guarded_change(second)
+    );
     let done = [&first, &second]
         .iter()
         .filter(|outcome| matches!(outcome, Outcome::Done { .. }))
@@ -217,7 +223,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     let store = PgStore::new(options);
     assert!(matches!(
         store
-            .act(arm(Request::Resume, &looked_up(&store).await).0)
+            .execute_guarded_change(arm(Request::Resume, &looked_up(&store).await).0)
             .await,
         Outcome::Done { .. }
     ));
@@ -244,7 +250,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     );
     // What nobody took in time stands in nobody's way.
     let again = store
-        .act(arm(Request::Resume, &looked_up(&store).await).0)
+        .execute_guarded_change(arm(Request::Resume, &looked_up(&store).await).0)
         .await;
     assert!(matches!(again, Outcome::Done { .. }), "{again:?}");
 }
@@ -333,7 +339,9 @@ async fn notes_are_kept_and_another_description_only_reads() {
     let (mut ground, mut options, mapping) = installed().await;
     let store = PgStore::new(options.clone());
     for request in [Request::Note, Request::Escalate] {
-        let outcome = store.act(arm(request, &facts(&store).await).0).await;
+        let outcome = store
+            .execute_guarded_change(arm(request, &facts(&store).await).0)
+            .await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
     let snapshot = store.poll().await.unwrap();
@@ -401,19 +409,20 @@ async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_secon
     ] {
         ground.run(change).await;
         let mut facts = facts(&store).await;
-        let query = Query::about(&facts.detail, Operator::new("kim"));
+        let query = Query::for_record(&facts.detail, Operator::new("kim"));
         if let Some(mut evidence) = store
-            .look_up_in_reports(&query, &ProviderName::new("lab"))
+            .look_up_in_settlement_reports(&query, &ProviderName::new("lab"))
             .await
             .unwrap()
         {
             evidence.id = Some(EvidenceId(1));
             facts.evidence.push(evidence);
         }
-        let plan = draw(Request::Resume, &facts, &context(), Now(facts.at));
+        let plan = make_plan(Request::Resume, &facts, &context(), Now(facts.at));
         assert_eq!(plan.is_ok(), is_planned, "{change}: {plan:?}");
         assert!(
-            plan.iter().all(|plan| matches!(plan.need(), Need::Yes(_))),
+            plan.iter()
+                .all(|plan| matches!(plan.approval_need(), ApprovalNeed::Yes(_))),
             "{plan:?}"
         );
     }

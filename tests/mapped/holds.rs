@@ -2,7 +2,7 @@
 
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan_line::ReadBack;
+use guard::plan_line::EffectCheckResult;
 use payments::ids::RecordId;
 
 use super::service::{MAPPING, Service};
@@ -13,16 +13,29 @@ const LEASE_IS_LIVE: &str = "SELECT count(*) FROM shop.requests WHERE busy_until
 /// Carries a request out, checks that every promise is read back, and returns the promises.
 async fn carry_out(service: &Service, request: Request) -> String {
     let id = RecordId::new("acme", "k-1");
-    let before = service.store.record_facts(&id).await.unwrap().unwrap();
+    let before = service
+        .store
+        .load_record_with_history(&id)
+        .await
+        .unwrap()
+        .unwrap();
     let (armed, promises) = arm(request, &before);
-    let outcome = service.store.act(armed).await;
+    let outcome = service.store.execute_guarded_change(armed).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
-    let after = service.store.record_facts(&id).await.unwrap().unwrap();
+    let after = service
+        .store
+        .load_record_with_history(&id)
+        .await
+        .unwrap()
+        .unwrap();
     let mut asked = Vec::new();
     for promise in promises {
-        let read_back = promise.read_back(&after);
-        assert!(matches!(read_back, ReadBack::Yes(_)), "{read_back:?}");
-        asked.push(promise.asked());
+        let read_back = promise.verify_effect(&after);
+        assert!(
+            matches!(read_back, EffectCheckResult::Yes(_)),
+            "{read_back:?}"
+        );
+        asked.push(promise.description());
     }
     asked.join("; ")
 }

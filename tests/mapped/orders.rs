@@ -5,7 +5,7 @@ use payments::ids::RecordId;
 use payments::rule::RuleState;
 use serde_json::json;
 use store::postgres::PgStore;
-use triage::case::OrderState;
+use triage::case::OrderStateDespitePayment;
 
 use super::service::{self, Service};
 use super::{assess, audited, opened};
@@ -64,7 +64,7 @@ fn violating_orders(snapshot: &Snapshot, rule: &str) -> Vec<u32> {
         matches!(report.state, RuleState::Violated { .. }),
         "{report:?}"
     );
-    let breaches = report.breaches().iter();
+    let breaches = report.violations().iter();
     let mut orders: Vec<u32> = breaches
         .map(|breach| breach.order.as_ref().unwrap().as_str().parse().unwrap())
         .collect();
@@ -72,8 +72,10 @@ fn violating_orders(snapshot: &Snapshot, rule: &str) -> Vec<u32> {
     orders
 }
 
-async fn order_state(store: &PgStore, payment: &str) -> Option<OrderState> {
-    let case = store.case(&RecordId::new("payment", payment)).await;
+async fn order_state(store: &PgStore, payment: &str) -> Option<OrderStateDespitePayment> {
+    let case = store
+        .load_support_case(&RecordId::new("payment", payment))
+        .await;
     case.unwrap().unwrap().payments.unwrap()[0].order_state
 }
 
@@ -85,18 +87,18 @@ async fn a_poll_finds_recent_unserved_orders_and_the_audit_finds_old_ones() {
     let all = audited(&store).await;
     assert_eq!(violating_orders(&all, "I17"), [2, 3, 4, 8, 11, 14]);
     assert_eq!(violating_orders(&all, "I18"), [12]);
-    let later = store.later_order_statuses().await.unwrap();
+    let later = store.unmapped_post_payment_statuses().await.unwrap();
     assert_eq!(later, ["shipped", "versandt"]);
     for (payment, state) in [
         ("1", None),
-        ("2", Some(OrderState::Cancelled)),
-        ("4", Some(OrderState::Missing)),
-        ("5", Some(OrderState::LaterStatus)),
-        ("7", Some(OrderState::Refunded)),
-        ("10", Some(OrderState::PartlyPaid)),
-        ("11", Some(OrderState::Unpaid)),
-        ("12", Some(OrderState::UnknownStatus)),
-        ("16", Some(OrderState::LaterStatus)),
+        ("2", Some(OrderStateDespitePayment::Cancelled)),
+        ("4", Some(OrderStateDespitePayment::Missing)),
+        ("5", Some(OrderStateDespitePayment::LaterStatus)),
+        ("7", Some(OrderStateDespitePayment::Refunded)),
+        ("10", Some(OrderStateDespitePayment::PartlyPaid)),
+        ("11", Some(OrderStateDespitePayment::Unpaid)),
+        ("12", Some(OrderStateDespitePayment::UnknownStatus)),
+        ("16", Some(OrderStateDespitePayment::LaterStatus)),
     ] {
         assert_eq!(order_state(&store, payment).await, state, "{payment}");
     }
@@ -106,7 +108,10 @@ async fn a_poll_finds_recent_unserved_orders_and_the_audit_finds_old_ones() {
 async fn deposits_and_ended_subscriptions_raise_no_alarm() {
     let (_ground, store) = opened(TABLES, &MAPPING.replace("once", "several")).await;
     assert_eq!(violating_orders(&audited(&store).await, "I17"), [3, 4]);
-    assert_eq!(order_state(&store, "2").await, Some(OrderState::Undecided));
+    assert_eq!(
+        order_state(&store, "2").await,
+        Some(OrderStateDespitePayment::Undecided)
+    );
 }
 
 #[tokio::test]

@@ -74,15 +74,18 @@ impl Service {
         let (mut ground, store) = Box::pin(opened(&format!("{TABLES}; {changes}"), text)).await;
         let role = Box::pin(store.connect()).await.unwrap().role;
         let mut mapping = described(text);
-        mapping.set_provider("lab");
+        mapping.set_default_provider("lab");
         let owner = StoreOptions::new(ground.database.admin_options());
-        let script = Box::pin(install::script(Some(&mapping), &owner))
+        let script = Box::pin(install::generate_install_script(Some(&mapping), &owner))
             .await
             .unwrap();
-        Box::pin(install::apply(&owner, &script, &demo()))
+        Box::pin(install::execute_install_script(&owner, &script, &demo()))
             .await
             .unwrap();
-        let grant = format!("GRANT unstuck_operator TO {}", demo::sql::ident(&role));
+        let grant = format!(
+            "GRANT unstuck_operator TO {}",
+            demo::sql::quote_identifier(&role)
+        );
         ground.run(&grant).await;
         let mut options = ground.options();
         options.mapping = Some(Arc::new(mapping));

@@ -1,6 +1,6 @@
 //! Without `[finish]` a decision waits for the team's service, and every command and screen says so.
 
-use ::console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
+use ::console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
 use regex::Regex;
 use serde_json::Value;
 
@@ -109,7 +109,7 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));
-    step(console, console::texts::LOOKED_UP);
+    step(console, console::texts::LOOK_UP_DONE_NOTICE_PREFIX);
     console.wait_for("J/K next|l ask the provider");
     console.press(Key::Char('a'));
     step(console, "r +Resume +mark as paid");
@@ -121,11 +121,11 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Tab);
     console.type_text("INC-1");
     console.press(Key::Enter);
-    step(console, MORE_TO_TYPE);
+    step(console, PHRASE_INCOMPLETE_HINT);
     let screen = console.screen();
     let phrase = Regex::new(r"demo acme \S+ EUR [\d.]+").unwrap();
     console.type_text(phrase.find(&screen).expect("a phrase").as_str());
-    step(console, PHRASE_MATCHES);
+    step(console, PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 }
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use chrono::DateTime;
 use guard::action::Request;
-use guard::log::{Outcome, RefusedEvent};
-use guard::plan::{Armed, OperatorInput, draw};
-use guard::record_facts::RecordFacts;
+use guard::log::{Outcome, RefusedActionEvent};
+use guard::plan::{Armed, OperatorInput, make_plan};
+use guard::record_facts::RecordWithHistory;
 use payments::evidence::{
-    Absence, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney,
+    Absence, ChargeAmounts, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed,
 };
 use payments::ids::{Operator, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId};
 use payments::policy::Context;
@@ -39,24 +39,24 @@ fn context(operator: &str) -> Context {
 }
 
 /// The guard, walked by a person who types everything right.
-fn arm(request: Request, record_facts: &RecordFacts, context: &Context) -> Armed {
+fn arm(request: Request, record_facts: &RecordWithHistory, context: &Context) -> Armed {
     let now = Now(record_facts.at);
-    let plan =
-        draw(request, record_facts, context, now).unwrap_or_else(|refused| panic!("{refused}"));
+    let plan = make_plan(request, record_facts, context, now)
+        .unwrap_or_else(|refused| panic!("{refused}"));
     let input = OperatorInput {
         reason: "the worker died after the provider charged".to_owned(),
         ticket: "INC-2291".to_owned(),
-        phrase: plan.phrase().shown().to_owned(),
+        phrase: plan.confirmation_phrase().display_text().to_owned(),
         owner: String::new(),
         incident: String::new(),
     };
-    plan.arm(record_facts, &input, context, now)
+    plan.authorise(record_facts, &input, context, now)
         .unwrap_or_else(|refused| panic!("{refused}"))
 }
 
-async fn record_facts(store: &PgStore) -> RecordFacts {
+async fn record_facts(store: &PgStore) -> RecordWithHistory {
     store
-        .record_facts(&stuck())
+        .load_record_with_history(&stuck())
         .await
         .unwrap()
         .expect("the record")
@@ -80,7 +80,7 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
                 provider_key: Some(ProviderKey::new("pay:acme:k-102")),
                 class: Class::Succeeded,
                 raw: "paid".to_owned(),
-                money: ObservedMoney {
+                money: ChargeAmounts {
                     amount: 4200,
                     captured: Some(4200),
                     refunded: Some(0),
@@ -105,12 +105,12 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
 }
 
 /// Looks up and stores what was said; returns the record as it then is.
-async fn looked_up(store: &PgStore, context: &Context) -> RecordFacts {
+async fn looked_up(store: &PgStore, context: &Context) -> RecordWithHistory {
     let before = record_facts(store).await;
     let armed = arm(Request::LookUp, &before, context);
-    let intent = store.begin_lookup(&armed).await.unwrap();
+    let intent = store.log_provider_lookup_intent(&armed).await.unwrap();
     let kept = store
-        .keep(armed, intent, &charged(context, before.at))
+        .store_lookup_result(armed, intent, &charged(context, before.at))
         .await;
     assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
     let after = record_facts(store).await;
@@ -124,7 +124,7 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     let (store, context) = (ground.store(), context("kim"));
     let record_facts = looked_up(&store, &context).await;
     let outcome = store
-        .act(arm(Request::Resume, &record_facts, &context))
+        .execute_guarded_change(arm(Request::Resume, &record_facts, &context))
         .await;
     assert!(
         matches!(&outcome, Outcome::Done { log: Some(_), .. }),
@@ -137,7 +137,7 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     );
     // The same plan again, from facts of before: refused or in conflict, and nothing happens twice.
     let again = store
-        .act(arm(Request::Resume, &record_facts, &context))
+        .execute_guarded_change(arm(Request::Resume, &record_facts, &context))
         .await;
     assert!(
         matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. }),
@@ -162,7 +162,7 @@ async fn a_record_is_held_noted_escalated_and_released() {
         Request::Escalate,
     ] {
         let outcome = store
-            .act(arm(request, &record_facts(&store).await, &context))
+            .execute_guarded_change(arm(request, &record_facts(&store).await, &context))
             .await;
         assert!(
             matches!(outcome, Outcome::Done { .. }),
@@ -185,7 +185,7 @@ async fn two_consoles_resume_one_record_and_one_wins() {
         let store = PgStore::new(ground.options());
         store.connect().await.unwrap();
         let armed = arm(Request::Resume, &record_facts, &context);
-        racing.spawn(async move { store.act(armed).await });
+        racing.spawn(async move { store.execute_guarded_change(armed).await });
     }
     let outcomes = racing.join_all().await;
     let done = outcomes
@@ -223,7 +223,7 @@ async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated
             Arc::clone(&store),
             arm(Request::Resume, &record_facts, &context),
         );
-        tokio::spawn(async move { store.act(armed).await })
+        tokio::spawn(async move { store.execute_guarded_change(armed).await })
     };
     // Cut it while it waits for our lock; before that it is not there to be cut.
     let waiting = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() \
@@ -244,13 +244,17 @@ async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated
     };
     locker.execute("ROLLBACK").await.unwrap();
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
-    let entry = store.read_back(intent).await.unwrap().expect("an outcome");
+    let entry = store
+        .resolve_unknown_outcome(intent)
+        .await
+        .unwrap()
+        .expect("an outcome");
     assert_eq!(
         (entry.result.as_deref(), entry.intent),
         (Some("not done"), Some(intent))
     );
     let again = store
-        .read_back(intent)
+        .resolve_unknown_outcome(intent)
         .await
         .unwrap()
         .expect("the same outcome");
@@ -271,7 +275,7 @@ async fn a_record_somebody_holds_a_lock_on_is_a_conflict_and_the_intent_is_close
         .await
         .unwrap();
     let outcome = store
-        .act(arm(Request::Resume, &record_facts, &context))
+        .execute_guarded_change(arm(Request::Resume, &record_facts, &context))
         .await;
     locker.execute("ROLLBACK").await.unwrap();
     assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
@@ -296,7 +300,7 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
         environment
     });
     let store = PgStore::new(options);
-    let outcome = store.act(armed).await;
+    let outcome = store.execute_guarded_change(armed).await;
     let Outcome::Refused { why } = outcome else {
         panic!("{outcome:?}")
     };
@@ -310,13 +314,13 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
 async fn what_was_refused_in_the_console_is_written_down() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
-    let event = RefusedEvent {
+    let event = RefusedActionEvent {
         operator: Operator::new("kim"),
         environment: "demo".to_owned(),
         what: "typed: rm k-102".to_owned(),
         target: Some(stuck()),
     };
-    store.refused(&event).await.unwrap();
+    store.log_refused_command(&event).await.unwrap();
     assert_eq!(ground.text(LOG).await, "event refused command refused");
 }
 
@@ -325,7 +329,10 @@ async fn any_id_finds_its_record() {
     let ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     for id in ["k-102", "O-102", "P-102", " P-102 ", "C-3"] {
-        let found = store.find(&SearchTerm::Id(id.to_owned())).await.unwrap();
+        let found = store
+            .search_payments(&SearchTerm::Id(id.to_owned()))
+            .await
+            .unwrap();
         assert!(
             found.iter().any(|candidate| candidate.id == stuck()),
             "{id}: {found:?}"
@@ -333,14 +340,14 @@ async fn any_id_finds_its_record() {
     }
     assert_eq!(
         store
-            .find(&SearchTerm::Id("nothing-like-it".to_owned()))
+            .search_payments(&SearchTerm::Id("nothing-like-it".to_owned()))
             .await
             .unwrap(),
         Vec::new()
     );
     assert!(
         store
-            .record_facts(&RecordId::new("acme", "no-such-key"))
+            .load_record_with_history(&RecordId::new("acme", "no-such-key"))
             .await
             .unwrap()
             .is_none()

@@ -4,12 +4,12 @@
 use guard::action::{Change, Request};
 use guard::approval::{self, ApprovalState, ResumeState};
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, Plan, draw};
-use guard::plan_line::{PlanLine, ReadBack};
-use guard::record_facts::RecordFacts;
+use guard::plan::{Armed, OperatorInput, Plan, make_plan};
+use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::record_facts::RecordWithHistory;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{Operator, ProviderName, RecordId};
-use payments::policy::{Context, Policy, ProviderTerms};
+use payments::policy::{Context, Policy, ProviderGuarantees};
 use payments::time::{Now, Seconds};
 use serde_json::{Value, json};
 use sqlx::Row;
@@ -853,7 +853,7 @@ impl Desk {
         let login = ground.database.create_login(name, groups).await.unwrap();
         let mut options = StoreOptions::new(ground.database.login_options(&login));
         options.environment = Some(demo());
-        let terms = ProviderTerms {
+        let terms = ProviderGuarantees {
             key_retention: Some(Seconds(86_400)),
             settle: Seconds(0),
             escalate_after: None,
@@ -875,19 +875,19 @@ impl Desk {
         }
     }
 
-    async fn read(&self) -> RecordFacts {
+    async fn read(&self) -> RecordWithHistory {
         self.store
-            .record_facts(&RecordId::new("acme", "k-102"))
+            .load_record_with_history(&RecordId::new("acme", "k-102"))
             .await
             .unwrap()
             .unwrap()
     }
 
     /// Looks up, finds nothing, stores that.
-    async fn look_up(&self) -> RecordFacts {
+    async fn look_up(&self) -> RecordWithHistory {
         let before = self.read().await;
         let armed = self.arm(self.plan(Request::LookUp, &before), &before);
-        let intent = self.store.begin_lookup(&armed).await.unwrap();
+        let intent = self.store.log_provider_lookup_intent(&armed).await.unwrap();
         let evidence = Evidence {
             id: None,
             operator: self.context.operator.clone(),
@@ -900,13 +900,16 @@ impl Desk {
             steps: vec![],
             disputed: None,
         };
-        let kept = self.store.keep(armed, intent, &evidence).await;
+        let kept = self
+            .store
+            .store_lookup_result(armed, intent, &evidence)
+            .await;
         assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
         self.read().await
     }
 
-    fn plan(&self, request: Request, facts: &RecordFacts) -> Plan {
-        draw(request, facts, &self.context, Now(facts.at))
+    fn plan(&self, request: Request, facts: &RecordWithHistory) -> Plan {
+        make_plan(request, facts, &self.context, Now(facts.at))
             .unwrap_or_else(|refused| panic!("{refused}"))
     }
 
@@ -914,14 +917,14 @@ impl Desk {
         OperatorInput {
             reason: "two look-ups found nothing".to_owned(),
             ticket: "INC-2291".to_owned(),
-            phrase: plan.phrase().shown().to_owned(),
+            phrase: plan.confirmation_phrase().display_text().to_owned(),
             ..OperatorInput::default()
         }
     }
 
-    fn arm(&self, plan: Plan, facts: &RecordFacts) -> Armed {
+    fn arm(&self, plan: Plan, facts: &RecordWithHistory) -> Armed {
         let words = Self::words(&plan);
-        plan.arm(facts, &words, &self.context, Now(facts.at))
+        plan.authorise(facts, &words, &self.context, Now(facts.at))
             .unwrap_or_else(|refused| panic!("{refused}"))
     }
 }
@@ -942,9 +945,9 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     );
     let words = Desk::words(&plan);
     let asked = plan
-        .ask(&facts, &words, &kim.context, Now(facts.at))
+        .request_approval(&facts, &words, &kim.context, Now(facts.at))
         .unwrap_or_else(|refused| panic!("{refused}"));
-    let outcome = kim.store.consent(asked).await;
+    let outcome = kim.store.submit_approval_action(asked).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
 
     // lee's console lists it, reads the same plan, and looks up on its own.
@@ -953,20 +956,20 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     assert_eq!(request.state, ApprovalState::Waiting);
     assert_eq!(
         request.plan,
-        Some(kim.plan(Request::Resume, &facts).stored())
+        Some(kim.plan(Request::Resume, &facts).to_stored_plan())
     );
-    let refused = approval::approvable(&request, &lee.read().await, &lee.context).unwrap_err();
+    let refused = approval::approval_phrase(&request, &lee.read().await, &lee.context).unwrap_err();
     assert!(refused.why.contains("made by kim"), "{refused}");
     let own = lee.look_up().await;
-    let phrase = approval::approvable(&request, &own, &lee.context)
+    let phrase = approval::approval_phrase(&request, &own, &lee.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
     let typed = OperatorInput {
-        phrase: phrase.shown().to_owned(),
+        phrase: phrase.display_text().to_owned(),
         ..OperatorInput::default()
     };
-    let yes = approval::approve(&request, &own, &typed, &lee.context)
+    let yes = approval::approve_request(&request, &own, &typed, &lee.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
-    let outcome = lee.store.consent(yes).await;
+    let outcome = lee.store.submit_approval_action(yes).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
 
     // kim looks up again: the same plan, approved now.
@@ -974,12 +977,15 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     let plan = kim.plan(Request::Resume, &facts);
     assert_eq!(plan.hash(), &request.plan_hash);
     let promise = plan
-        .promises()
+        .planned_effects()
         .iter()
         .find(|promise| matches!(promise, PlanLine::RetryRequested { .. }))
         .unwrap()
         .clone();
-    let outcome = kim.store.act(kim.arm(plan, &facts)).await;
+    let outcome = kim
+        .store
+        .execute_guarded_change(kim.arm(plan, &facts))
+        .await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     let after = kim.read().await;
     assert_eq!(
@@ -988,9 +994,9 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     );
     assert_eq!(after.approvals[0].state, ApprovalState::Used);
     assert!(
-        matches!(promise.read_back(&after), ReadBack::Yes(_)),
+        matches!(promise.verify_effect(&after), EffectCheckResult::Yes(_)),
         "{:?}",
-        promise.read_back(&after)
+        promise.verify_effect(&after)
     );
 
     // Nobody takes it up; kim takes it back.
@@ -1000,7 +1006,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     assert_eq!(resume.state, ResumeState::Unanswered);
     let back = approval::withdraw_retry_request(&resume, "", &kim.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
-    let outcome = kim.store.consent(back).await;
+    let outcome = kim.store.submit_approval_action(back).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     assert_eq!(kim.read().await.resumes[0].state, ResumeState::Withdrawn);
     assert_eq!(ground.text(RECORD).await, "processing 1 -");

@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use demo::cluster::{Cluster, ServerSource};
+use demo::cluster::{Cluster, PostgresServerSource};
 use sqlx::ConnectOptions as _;
 
 use super::connecting::{address, reached};
@@ -62,17 +62,17 @@ async fn serve(cluster: &Cluster, office: &Office, name: &str) {
         std::os::unix::fs::chown(&file, Some(owner.uid()), Some(owner.gid())).unwrap();
         std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
         shown = file.display().to_string();
-        demo::sql::run(
+        demo::sql::execute_script(
             &mut admin,
             &format!("ALTER SYSTEM SET {setting} = '{shown}'"),
         )
         .await
         .unwrap();
     }
-    demo::sql::run(&mut admin, "ALTER SYSTEM SET ssl = on")
+    demo::sql::execute_script(&mut admin, "ALTER SYSTEM SET ssl = on")
         .await
         .unwrap();
-    demo::sql::run(&mut admin, "SELECT pg_reload_conf()")
+    demo::sql::execute_script(&mut admin, "SELECT pg_reload_conf()")
         .await
         .unwrap();
     for _ in 0..200 {
@@ -116,7 +116,7 @@ async fn assert_verification_is_refused_without_tls(cluster: &Cluster) {
     // Written to the stream itself, because the test harness hides what a passing test prints.
     let notice = "NOT TESTED: server certificates. The bundled PostgreSQL has no TLS; install PostgreSQL to test them.";
     writeln!(std::io::stderr(), "{notice}").unwrap();
-    let port = cluster.loopback().unwrap().0;
+    let port = cluster.tcp_port_and_password().unwrap().0;
     let text = format!("host=127.0.0.1 port={port} user=nobody dbname=postgres sslmode=require");
     let refusal = reached(address(&text, &[])).await.unwrap_err();
     assert!(refusal.contains("sslmode"), "{refusal}");
@@ -125,7 +125,7 @@ async fn assert_verification_is_refused_without_tls(cluster: &Cluster) {
 #[tokio::test]
 async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_where_not() {
     let cluster = cluster::own().await;
-    let ServerSource::System { path, .. } = cluster.source() else {
+    let PostgresServerSource::System { path, .. } = cluster.server_source() else {
         return assert_verification_is_refused_without_tls(&cluster).await;
     };
     let programs = std::fs::canonicalize(path.join("initdb"))
@@ -164,7 +164,7 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         &ground.login.name,
         &ground.login.password,
     );
-    let port = cluster.loopback().unwrap().0;
+    let port = cluster.tcp_port_and_password().unwrap().0;
     let home = folder.path().display().to_string();
 
     // The server's certificate, the host, what is asked, whose authority, and a part of the reason.

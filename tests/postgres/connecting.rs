@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use pgconnect::{Address, PasswordCommand};
+use pgconnect::{PasswordCommand, PgConnectionSettings};
 use secrecy::SecretString;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -14,18 +14,20 @@ use crate::support::cluster::{own, shared};
 use crate::support::store::{Ground, Tables};
 
 /// An address in an environment of its own.
-pub fn address(text: &str, variables: &[(&str, &str)]) -> Address {
+pub fn address(text: &str, variables: &[(&str, &str)]) -> PgConnectionSettings {
     let variables: BTreeMap<&str, &str> = variables.iter().copied().collect();
     let text = SecretString::from(text);
-    let address = Address::read(Some(&text), &|name| {
+    let address = PgConnectionSettings::parse_with_environment(Some(&text), &|name| {
         variables.get(name).map(|value| (*value).to_owned())
     });
     address.unwrap_or_else(|why| panic!("{why}"))
 }
 
 /// The name of the database that an address leads to, or why it leads nowhere.
-pub async fn reached(address: Address) -> Result<String, String> {
-    let facts = PgStore::new(StoreOptions::at(address)).connect().await;
+pub async fn reached(address: PgConnectionSettings) -> Result<String, String> {
+    let facts = PgStore::new(StoreOptions::from_address(address))
+        .connect()
+        .await;
     facts
         .map(|facts| facts.database)
         .map_err(|why| why.to_string())
@@ -44,8 +46,10 @@ type Variables<'a> = &'a [(&'a str, &'a str)];
 #[tokio::test]
 async fn whatever_psql_takes_leads_in() {
     let ground = Ground::new(Tables::Installed).await;
-    let (Some((port, _)), Some(folder)) = (shared().await.loopback(), shared().await.directory())
-    else {
+    let (Some((port, _)), Some(folder)) = (
+        shared().await.tcp_port_and_password(),
+        shared().await.directory(),
+    ) else {
         return;
     };
     let (port, sockets) = (port.to_string(), folder.join("s").display().to_string());
@@ -130,7 +134,7 @@ async fn whatever_psql_takes_leads_in() {
 #[tokio::test]
 async fn of_several_servers_the_wanted_one_is_taken() {
     let ground = Ground::new(Tables::Installed).await;
-    let Some((port, _)) = shared().await.loopback() else {
+    let Some((port, _)) = shared().await.tcp_port_and_password() else {
         return;
     };
     let (name, user, password) = (
@@ -139,7 +143,7 @@ async fn of_several_servers_the_wanted_one_is_taken() {
         &ground.login.password,
     );
     let reader = own().await;
-    let (reads_only, _) = reader.loopback().unwrap();
+    let (reads_only, _) = reader.tcp_port_and_password().unwrap();
     let mut admin = sqlx::ConnectOptions::connect(&reader.admin_options())
         .await
         .unwrap();
@@ -148,7 +152,9 @@ async fn of_several_servers_the_wanted_one_is_taken() {
         format!("CREATE DATABASE {name}"),
         format!("ALTER ROLE {user} SET default_transaction_read_only = on"),
     ] {
-        demo::sql::run(&mut admin, &statement).await.unwrap();
+        demo::sql::execute_script(&mut admin, &statement)
+            .await
+            .unwrap();
     }
     let wanting = |wanted: &str, ports: String| {
         let hosts = ports
@@ -185,8 +191,10 @@ async fn of_several_servers_the_wanted_one_is_taken() {
 #[tokio::test]
 async fn each_way_to_fail_has_its_own_sentence() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let (Some((port, _)), Some(folder)) = (shared().await.loopback(), shared().await.directory())
-    else {
+    let (Some((port, _)), Some(folder)) = (
+        shared().await.tcp_port_and_password(),
+        shared().await.directory(),
+    ) else {
         return;
     };
     let sockets = folder.join("s").display().to_string();

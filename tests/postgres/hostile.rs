@@ -56,13 +56,13 @@ async fn a_console_whose_login_has_other_settings_reads_the_same_version() {
         ground
             .run(&format!(
                 "ALTER ROLE {} SET {name} = '{value}'",
-                sql::ident(&role)
+                sql::quote_identifier(&role)
             ))
             .await;
     }
     let read = ground
         .store()
-        .record_facts(&RecordId::new("acme", "k-102"))
+        .load_record_with_history(&RecordId::new("acme", "k-102"))
         .await
         .unwrap()
         .unwrap();
@@ -317,8 +317,8 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
     let mut ground = Ground::new(Tables::Plain).await;
     let login = ground.database.create_login("mallory", &[]).await.unwrap();
     let options = ground.database.login_options(&login);
-    let name = sql::ident(&login.name);
-    let here = sql::ident(&ground.text("SELECT current_database()").await);
+    let name = sql::quote_identifier(&login.name);
+    let here = sql::quote_identifier(&ground.text("SELECT current_database()").await);
     ground
         .run(&format!("GRANT CREATE ON DATABASE {here} TO {name}"))
         .await;
@@ -327,14 +327,15 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
         .execute("CREATE SCHEMA unstuck; CREATE FUNCTION unstuck.number(p varchar) RETURNS bigint LANGUAGE sql AS 'SELECT 1::bigint'")
         .await
         .unwrap();
-    let script = install::script_of(&mapping::built_in::schema());
+    let script = install::install_script_for_schema(&mapping::built_in::reference_schema());
     let owner = StoreOptions::new(ground.database.admin_options());
-    let refused = async |part: &str| match install::apply(&owner, &script, &demo()).await {
-        Err(StoreError::CannotAnswer { why }) => {
-            assert!(why.contains(part) && why.contains("RENAME TO"), "{why}");
-        }
-        other => panic!("{other:?}"),
-    };
+    let refused =
+        async |part: &str| match install::execute_install_script(&owner, &script, &demo()).await {
+            Err(StoreError::CannotAnswer { why }) => {
+                assert!(why.contains(part) && why.contains("RENAME TO"), "{why}");
+            }
+            other => panic!("{other:?}"),
+        };
     refused("schema unstuck belongs to mallory").await;
     // A new owner of the schema is none of what is in it.
     ground
@@ -344,7 +345,9 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
     ground
         .run("ALTER SCHEMA unstuck RENAME TO found_unstuck")
         .await;
-    install::apply(&owner, &script, &demo()).await.unwrap();
+    install::execute_install_script(&owner, &script, &demo())
+        .await
+        .unwrap();
     assert_eq!(
         ground.text("SELECT name FROM unstuck.environment").await,
         "demo"
@@ -360,9 +363,11 @@ async fn installed_again_nothing_is_lost_and_the_chain_goes_on() {
     let everything =
         "SELECT string_agg(encode(hash, 'hex'), ' ' ORDER BY id) FROM unstuck.action_log";
     let before = ground.text(everything).await;
-    let script = install::script_of(&mapping::built_in::schema());
+    let script = install::install_script_for_schema(&mapping::built_in::reference_schema());
     let owner = StoreOptions::new(ground.database.admin_options());
-    install::apply(&owner, &script, &demo()).await.unwrap();
+    install::execute_install_script(&owner, &script, &demo())
+        .await
+        .unwrap();
     assert_eq!(ground.text(everything).await, before);
     assert_eq!(
         ground
@@ -384,7 +389,7 @@ async fn installed_again_nothing_is_lost_and_the_chain_goes_on() {
 async fn a_trigger_of_the_service_writes_nothing_of_ours() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut kim = Person::new(&mut ground, "kim", OPERATOR).await;
-    let service = sql::ident(
+    let service = sql::quote_identifier(
         &ground
             .database
             .create_login("shop", &[])

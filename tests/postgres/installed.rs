@@ -9,7 +9,7 @@ use crate::support::store::{Ground, Tables};
 
 /// Holds a list in `crates/store/src` against what is installed.
 pub async fn is_listed(store: &PgStore, list: &str) {
-    let found = store.installed().await.unwrap();
+    let found = store.installed_object_hashes().await.unwrap();
     let found = found
         .iter()
         .map(|(what, hash)| [what, " ", hash, "\n"].concat())
@@ -44,10 +44,16 @@ async fn the_list_is_what_an_installation_makes() {
 async fn whatever_is_changed_behind_our_back_is_named() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
-    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(
+        store.installed_schema_differences().await.unwrap(),
+        Vec::<String>::new()
+    );
     // What the administrator sets by the functions is in the log, and no surprise.
     ground.run("SELECT unstuck.set_limit('settle_s', 0), unstuck.set_approval_limit('EUR', 5), unstuck.set_environment('demo', 'staging')").await;
-    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(
+        store.installed_schema_differences().await.unwrap(),
+        Vec::<String>::new()
+    );
     let deeds = [
         (
             "UPDATE unstuck.limits SET act_window_s = 3600",
@@ -118,7 +124,7 @@ async fn whatever_is_changed_behind_our_back_is_named() {
             .execute(sqlx::AssertSqlSafe(*deed))
             .await
             .unwrap_or_else(|error| panic!("{deed}: {error}"));
-        let found = store.differences().await.unwrap();
+        let found = store.installed_schema_differences().await.unwrap();
         assert!(
             found.iter().any(|one| one.starts_with(named)),
             "{deed}: {found:#?}"

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use monitor::snapshot::{Attention, Signal, Snapshot};
+use monitor::snapshot::{OperatorAttention, Signal, Snapshot};
 use monitor::store_error::StoreError;
-use payments::rule::{Reach, RuleState};
-use pgconnect::Pooling;
+use payments::rule::{RuleCheckCoverage, RuleState};
+use pgconnect::ConnectionPoolingMode;
 use sqlx::Executor;
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 
 use crate::support::cluster;
@@ -17,12 +17,12 @@ use crate::support::store::{Ground, Tables, server_timers};
 fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
     snapshot
         .signal_count(signal)
-        .map(|pulse| pulse.count.least())
+        .map(|pulse| pulse.count.lower_bound())
 }
 
 /// Does everything that is due beside the polls.
 async fn run_background_work(store: &PgStore) {
-    while store.run_background().await.unwrap() != Background::Idle {}
+    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
 }
 
 fn state<'s>(snapshot: &'s Snapshot, id: &str) -> &'s RuleState {
@@ -57,13 +57,13 @@ async fn a_poll_shows_the_clean_payment_rows_and_everything_is_known() {
         .map(|record| record.id.key.as_str())
         .collect();
     assert_eq!(keys, ["k-102", "k-106"]);
-    assert_eq!(snapshot.rates.why_not(), None);
-    assert_eq!(snapshot.providers.why_not(), None);
-    assert_eq!(snapshot.recoverer.why_not(), None);
-    assert_eq!(snapshot.offenders.why_not(), None);
-    assert_eq!(snapshot.changes.why_not(), None);
-    assert_eq!(snapshot.log.why_not(), None);
-    assert_eq!(snapshot.escalated.why_not(), None);
+    assert_eq!(snapshot.rates.missing_value_reason(), None);
+    assert_eq!(snapshot.providers.missing_value_reason(), None);
+    assert_eq!(snapshot.recoverer.missing_value_reason(), None);
+    assert_eq!(snapshot.offenders.missing_value_reason(), None);
+    assert_eq!(snapshot.changes.missing_value_reason(), None);
+    assert_eq!(snapshot.log.missing_value_reason(), None);
+    assert_eq!(snapshot.escalated.missing_value_reason(), None);
     assert_eq!(snapshot.rules.len(), 16);
     run_background_work(&store).await;
     let snapshot = store.poll().await.unwrap();
@@ -71,7 +71,7 @@ async fn a_poll_shows_the_clean_payment_rows_and_everything_is_known() {
         let audited = matches!(
             report.state,
             RuleState::Holds {
-                reach: Reach::All(_) | Reach::Index(_),
+                reach: RuleCheckCoverage::All(_) | RuleCheckCoverage::Index(_),
                 ..
             }
         );
@@ -101,7 +101,7 @@ async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_au
         matches!(
             state(&before, "I1"),
             RuleState::Holds {
-                reach: Reach::Since(_),
+                reach: RuleCheckCoverage::Since(_),
                 ..
             }
         ),
@@ -126,14 +126,14 @@ async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_au
 async fn a_pooler_that_changes_servers_between_transactions_is_served_too() {
     let ground = Ground::new(Tables::Installed).await;
     let mut options = ground.options();
-    options.pooling = Pooling::Transaction;
+    options.pooling = ConnectionPoolingMode::Transaction;
     let store = PgStore::new(options);
     for _ in 0..3 {
         let snapshot = store.poll().await.unwrap();
         assert_eq!(count(&snapshot, Signal::Stuck), Some(2));
     }
     assert_eq!(store.connect().await.unwrap().off, Vec::new());
-    if let Ok(log) = cluster::shared().await.statement_log() {
+    if let Ok(log) = cluster::shared().await.statement_log_path() {
         let log = std::fs::read_to_string(log).unwrap();
         let database = format!("db={} app=unstuck", ground.database.name());
         let ours: Vec<&str> = log
@@ -218,10 +218,17 @@ async fn a_locked_table_makes_its_panels_not_known_and_leaves_the_others() {
         .await
         .unwrap();
     let snapshot = store.poll().await.unwrap();
-    let why = snapshot.stuck.why_not().unwrap();
+    let why = snapshot.stuck.missing_value_reason().unwrap();
     assert!(why.contains("holds a lock on the table"), "{why}");
-    assert!(snapshot.signals.why_not().is_some() && snapshot.unknown.why_not().is_some());
-    assert_eq!(snapshot.rates.why_not(), None, "api_requests is not locked");
+    assert!(
+        snapshot.signals.missing_value_reason().is_some()
+            && snapshot.unknown.missing_value_reason().is_some()
+    );
+    assert_eq!(
+        snapshot.rates.missing_value_reason(),
+        None,
+        "api_requests is not locked"
+    );
     locker.execute("ROLLBACK").await.unwrap();
     let snapshot = store.poll().await.unwrap();
     assert_eq!(count(&snapshot, Signal::Stuck), Some(2));
@@ -309,7 +316,7 @@ async fn absurd_values_hide_nothing_else_and_never_panic() {
             ))
             .await;
         let snapshot = store.poll().await.unwrap();
-        assert_eq!(snapshot.stuck.why_not(), None, "{odd}");
+        assert_eq!(snapshot.stuck.missing_value_reason(), None, "{odd}");
         assert_eq!(count(&snapshot, Signal::Stuck), Some(2), "{odd}");
     }
     ground
@@ -368,7 +375,7 @@ async fn a_right_that_was_taken_away_is_named_and_only_its_panels_are_off() {
         "{pulse:?}"
     );
     let snapshot = store.poll().await.unwrap();
-    assert!(snapshot.signals.why_not().is_some());
+    assert!(snapshot.signals.missing_value_reason().is_some());
     assert!(snapshot.stuck.value().is_some());
 }
 
@@ -384,7 +391,7 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
         .await;
     store.poll().await.unwrap();
     let snapshot = store.poll().await.unwrap();
-    let why = snapshot.signals.why_not().unwrap_or_default();
+    let why = snapshot.signals.missing_value_reason().unwrap_or_default();
     assert!(why.contains("get_pulse"), "{why}");
     assert!(
         snapshot.stuck.value().is_some(),
@@ -440,13 +447,13 @@ async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
     store.poll().await.unwrap();
     // It was open on the screen for the look around and a first piece, which took a second connection.
     store
-        .run_background()
+        .run_next_background_task()
         .await
-        .and(store.run_background().await)
+        .and(store.run_next_background_task().await)
         .unwrap();
-    store.set_attention(Attention::Distant);
-    while store.run_background().await.unwrap() != Background::Idle {}
-    assert_eq!(store.poll().await.unwrap().rules[0].breaches().len(), 1);
+    store.set_user_attention_level(OperatorAttention::Distant);
+    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
+    assert_eq!(store.poll().await.unwrap().rules[0].violations().len(), 1);
     let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     // The server lists a closed connection for a moment.
     let one = async { while ground.number(open).await != 1 {} };
@@ -461,7 +468,7 @@ async fn an_idle_console_sees_each_change_of_the_counts_in_its_next_poll() {
     let mut options = ground.options();
     options.poll_within = Duration::from_mins(1);
     let idle = PgStore::new(options.clone());
-    idle.set_attention(Attention::Unattended);
+    idle.set_user_attention_level(OperatorAttention::Unattended);
     let watched = PgStore::new(options);
     let counts = async |store: &PgStore| {
         let snapshot = store.poll().await.unwrap();

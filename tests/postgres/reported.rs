@@ -1,8 +1,8 @@
 //! A provider that cannot be asked: what its loaded reports say takes the place of a look-up, with a second person.
 
-use guard::approval::Need;
-use guard::plan::draw;
-use guard::{action::Request, plan::step_of};
+use guard::approval::ApprovalNeed;
+use guard::plan::make_plan;
+use guard::{action::Request, plan::current_recovery_decision};
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::policy::Context;
 use payments::query::Query;
@@ -10,7 +10,7 @@ use payments::recovery::Step;
 use payments::time::Now;
 use serde_json::json;
 use store::postgres::PgStore;
-use store::settlement::{Begun, Settling};
+use store::settlement::{ReportLoadSession, ReportLoadStartOutcome};
 
 use super::approving::{again, approve, world};
 use crate::support::people::{KEY, SCOPE, charge, with};
@@ -27,9 +27,11 @@ fn context() -> Context {
 }
 
 async fn load(store: &PgStore, name: char, rows: Vec<serde_json::Value>) {
-    let mut settling = Settling::open(store, Operator::new("dana")).await.unwrap();
-    let Begun::Loading(load) = settling
-        .begin(
+    let mut settling = ReportLoadSession::open(store, Operator::new("dana"))
+        .await
+        .unwrap();
+    let ReportLoadStartOutcome::Loading(load) = settling
+        .begin_load(
             &ProviderName::new("lab"),
             "report.csv",
             &name.to_string().repeat(64),
@@ -40,8 +42,8 @@ async fn load(store: &PgStore, name: char, rows: Vec<serde_json::Value>) {
         panic!("loaded before")
     };
     let lines = u64::try_from(rows.len()).unwrap();
-    settling.rows(load, rows).await.unwrap();
-    settling.finish(load, lines, None).await.unwrap();
+    settling.stage_report_lines(load, rows).await.unwrap();
+    settling.finish_load(load, lines, None).await.unwrap();
     settling.close().await;
 }
 
@@ -50,13 +52,20 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     let (mut ground, mut asker, mut approver) = world().await;
     let store = ground.store();
     let record = RecordId::new(SCOPE, KEY);
-    let mut facts = store.record_facts(&record).await.unwrap().unwrap();
+    let mut facts = store
+        .load_record_with_history(&record)
+        .await
+        .unwrap()
+        .unwrap();
     let (query, lab) = (
-        Query::about(&facts.detail, Operator::new("kim")),
+        Query::for_record(&facts.detail, Operator::new("kim")),
         ProviderName::new("lab"),
     );
     assert_eq!(
-        store.look_up_in_reports(&query, &lab).await.unwrap(),
+        store
+            .look_up_in_settlement_reports(&query, &lab)
+            .await
+            .unwrap(),
         None,
         "no report names it yet"
     );
@@ -67,31 +76,34 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     };
     load(&store, 'a', vec![line("charge", 4200)]).await;
     let mut evidence = store
-        .look_up_in_reports(&query, &lab)
+        .look_up_in_settlement_reports(&query, &lab)
         .await
         .unwrap()
         .unwrap();
     evidence.id = Some(EvidenceId(1));
     let steps = json!(evidence.steps);
     let other = store
-        .look_up_in_reports(&query, &ProviderName::new("other"))
+        .look_up_in_settlement_reports(&query, &ProviderName::new("other"))
         .await
         .unwrap()
         .unwrap();
     facts.evidence = vec![evidence];
     let context = context();
     assert!(
-        matches!(step_of(&facts, &context).step, Step::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
+        matches!(current_recovery_decision(&facts, &context).step, Step::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
     );
-    let plan = draw(Request::Resume, &facts, &context, Now(facts.at)).unwrap();
+    let plan = make_plan(Request::Resume, &facts, &context, Now(facts.at)).unwrap();
     assert!(
-        matches!(plan.need(), Need::Yes(why) if why.contains("reports")),
+        matches!(plan.approval_need(), ApprovalNeed::Yes(why) if why.contains("reports")),
         "{:?}",
-        plan.need()
+        plan.approval_need()
     );
     facts.evidence = vec![other];
     assert!(
-        matches!(step_of(&facts, &context).step, Step::Refuse(_)),
+        matches!(
+            current_recovery_decision(&facts, &context).step,
+            Step::Refuse(_)
+        ),
         "another provider's charge is not ours"
     );
 
@@ -118,13 +130,16 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     load(&store, 'b', vec![line("refund", -4200)]).await;
     facts.evidence = vec![
         store
-            .look_up_in_reports(&query, &lab)
+            .look_up_in_settlement_reports(&query, &lab)
             .await
             .unwrap()
             .unwrap(),
     ];
     assert!(
-        matches!(step_of(&facts, &context).step, Step::Refuse(_)),
+        matches!(
+            current_recovery_decision(&facts, &context).step,
+            Step::Refuse(_)
+        ),
         "it was given back since"
     );
 }
@@ -171,25 +186,25 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
         // A console finds optional columns when it connects.
         let store = ground.store();
         let mut facts = store
-            .record_facts(&RecordId::new(SCOPE, KEY))
+            .load_record_with_history(&RecordId::new(SCOPE, KEY))
             .await
             .unwrap()
             .unwrap();
-        let query = Query::about(&facts.detail, Operator::new("kim"));
+        let query = Query::for_record(&facts.detail, Operator::new("kim"));
         facts.evidence = Vec::from_iter(
             store
-                .look_up_in_reports(&query, &ProviderName::new("lab"))
+                .look_up_in_settlement_reports(&query, &ProviderName::new("lab"))
                 .await
                 .unwrap(),
         );
-        let step = step_of(&facts, &context()).step;
+        let step = current_recovery_decision(&facts, &context()).step;
         assert_eq!(
             matches!(step, Step::Adopt { .. }),
             is_adopted,
             "{change}: {step:?}"
         );
         if is_adopted {
-            assert!(facts.evidence[0].is_from_reports());
+            assert!(facts.evidence[0].is_from_settlement_or_webhooks());
             steps = json!(facts.evidence[0].steps);
         }
     }

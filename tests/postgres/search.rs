@@ -5,9 +5,9 @@ use payments::ids::RecordId;
 use payments::money::Money;
 use payments::time::Seconds;
 use store::postgres::PgStore;
-use triage::candidates::{Candidate, Matched};
-use triage::others::Other;
-use triage::search_term::{SearchTerm, SearchTerms};
+use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
+use triage::others::AffectedPurchase;
+use triage::search_term::{SearchTerm, SearchTermQueue};
 use triage::verdict::Cause;
 
 use crate::support::store::{Ground, Tables};
@@ -47,7 +47,7 @@ async fn planted(tables: Tables) -> (Ground, PgStore, payments::time::Instant) {
     (ground, store, now)
 }
 
-fn named(other: &Other) -> String {
+fn named(other: &AffectedPurchase) -> String {
     let theirs = || other.provider_ref.as_ref().expect("a ref").to_string();
     other.id.as_ref().map_or_else(theirs, ToString::to_string)
 }
@@ -58,7 +58,7 @@ async fn each_cause_finds_what_was_planted_for_it_and_no_honest_neighbour() {
         let (_ground, store, now) = planted(tables).await;
         for (cause, wanted, minor) in EXPECTED {
             let found = store
-                .others(*cause, Seconds(3 * 3_600).before(now))
+                .find_orders_with_same_cause(*cause, Seconds(3 * 3_600).before(now))
                 .await
                 .unwrap();
             let mut names: Vec<String> = found.iter().map(named).collect();
@@ -70,7 +70,10 @@ async fn each_cause_finds_what_was_planted_for_it_and_no_honest_neighbour() {
                 .collect();
             assert_eq!(money.first().map(|money| money.minor), *minor, "{cause:?}");
             assert!(money.len() <= 1 && found.iter().all(|other| !other.what.is_empty()));
-            let later = store.others(*cause, Seconds(60).before(now)).await.unwrap();
+            let later = store
+                .find_orders_with_same_cause(*cause, Seconds(60).before(now))
+                .await
+                .unwrap();
             let recent: Vec<String> = later.iter().map(named).collect();
             // A line of a report counts from the moment it was imported.
             let wanted: &[&str] = if *cause == Cause::ChargeWithoutPayment {
@@ -80,7 +83,7 @@ async fn each_cause_finds_what_was_planted_for_it_and_no_honest_neighbour() {
             };
             assert_eq!(recent, wanted, "{cause:?}");
         }
-        let none = store.others(Cause::Unknown, now).await;
+        let none = store.find_orders_with_same_cause(Cause::Unknown, now).await;
         assert!(
             matches!(none, Err(StoreError::CannotAnswer { .. })),
             "{none:?}"
@@ -96,7 +99,7 @@ async fn without_the_time_keys_are_kept_it_is_not_known_who_else() {
     let store = PgStore::new(options);
     for cause in [Cause::KeyExpired, Cause::RecordDeleted] {
         let output = store
-            .others(cause, store.poll().await.unwrap().db_now)
+            .find_orders_with_same_cause(cause, store.poll().await.unwrap().db_now)
             .await;
         assert!(
             output
@@ -108,11 +111,15 @@ async fn without_the_time_keys_are_kept_it_is_not_known_who_else() {
 }
 
 /// As the console and the command look: clue by clue.
-async fn found(store: &PgStore, text: &str, now: payments::time::Instant) -> Vec<Candidate> {
-    let mut trail = SearchTerms::from_text(text, now);
+async fn found(
+    store: &PgStore,
+    text: &str,
+    now: payments::time::Instant,
+) -> Vec<PaymentSearchMatch> {
+    let mut trail = SearchTermQueue::from_text(text, now);
     let mut all = Vec::new();
     while let Some(clue) = trail.next(all.len()) {
-        all.extend(store.find(&clue).await.unwrap());
+        all.extend(store.search_payments(&clue).await.unwrap());
     }
     all
 }
@@ -121,7 +128,7 @@ async fn found(store: &PgStore, text: &str, now: payments::time::Instant) -> Vec
 async fn an_amount_and_a_day_find_their_payments_and_say_that_it_may_be_anybodys() {
     let (_ground, store, now) = planted(Tables::Installed).await;
     let today = now.format("%d.%m.%Y");
-    let orders = |found: &[Candidate]| {
+    let orders = |found: &[PaymentSearchMatch]| {
         let mut orders: Vec<String> = found
             .iter()
             .filter_map(|one| one.order.as_ref().map(ToString::to_string))
@@ -137,9 +144,8 @@ async fn an_amount_and_a_day_find_their_payments_and_say_that_it_may_be_anybodys
     ] {
         let all = found(&store, &text, now).await;
         assert_eq!(orders(&all), ["X-removed"], "{text}: {all:#?}");
-        assert!(all.iter().all(
-            |one| one.matched == Matched::Amount && one.money == Some(Money::new(1_200, "EUR"))
-        ));
+        assert!(all.iter().all(|one| one.matched == SearchMatchKind::Amount
+            && one.money == Some(Money::new(1_200, "EUR"))));
         assert!(all.iter().all(|one| one.at.is_some_and(|at| at < now)));
     }
     assert_eq!(
@@ -165,14 +171,18 @@ async fn an_amount_and_a_day_find_their_payments_and_say_that_it_may_be_anybodys
         ["X-honest"],
         "what names the purchase goes before what anybody may have paid"
     );
-    assert!(with_order.iter().all(|one| one.matched == Matched::Id));
+    assert!(
+        with_order
+            .iter()
+            .all(|one| one.matched == SearchMatchKind::Id)
+    );
 }
 
 #[tokio::test]
 async fn a_ref_that_only_a_call_carries_finds_its_record() {
     let (_ground, store, _) = planted(Tables::Installed).await;
     let found = store
-        .find(&SearchTerm::Id("ch-call-only".to_owned()))
+        .search_payments(&SearchTerm::Id("ch-call-only".to_owned()))
         .await
         .unwrap();
     let [one] = found.as_slice() else {
@@ -184,7 +194,7 @@ async fn a_ref_that_only_a_call_carries_finds_its_record() {
         (Some(Money::new(1_800, "JPY")), "provider ref of a call")
     );
     let gone = store
-        .find(&SearchTerm::Id("x-gone".to_owned()))
+        .search_payments(&SearchTerm::Id("x-gone".to_owned()))
         .await
         .unwrap();
     assert_eq!(
@@ -205,7 +215,7 @@ async fn a_timeline_says_what_was_stored_by_reference_and_what_had_no_key() {
         )
         .await;
     let reported = store
-        .record_facts(&RecordId::new("acme", "x-honest"))
+        .load_record_with_history(&RecordId::new("acme", "x-honest"))
         .await
         .unwrap()
         .unwrap();

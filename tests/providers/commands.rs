@@ -1,6 +1,6 @@
 //! What `provider`, `doctor` and the configuration say about the built-in adapters.
 
-use provider::{BUILT_IN, built_in};
+use provider::{BUILT_IN_ADAPTERS, built_in_adapter};
 
 use super::resume::shop;
 use crate::support::command::Place;
@@ -10,7 +10,7 @@ fn every_adapter_is_listed_printed_and_in_the_manual() {
     let place = Place::new();
     let listed = place.run(&["provider", "list"]).output;
     let manual = include_str!("../../docs/providers.md");
-    for (name, text) in BUILT_IN {
+    for (name, text) in BUILT_IN_ADAPTERS {
         assert!(listed.contains(&format!("\n{name} ")), "{name}: {listed}");
         assert_eq!(place.run(&["provider", "show", name]).output, *text);
         let is_provider = !["generic", "lab"].contains(name);
@@ -27,7 +27,7 @@ fn every_adapter_is_listed_printed_and_in_the_manual() {
 #[test]
 fn init_knows_only_providers_that_have_an_adapter() {
     for (name, _) in discover::KNOWN_PROVIDERS {
-        assert!(built_in(name).is_some(), "{name}");
+        assert!(built_in_adapter(name).is_some(), "{name}");
     }
 }
 

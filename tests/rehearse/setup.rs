@@ -126,9 +126,9 @@ async fn a_login_that_could_read_before_the_install_still_can() {
     let owner = shop.database.admin_options();
     let grant = format!(
         "GRANT SELECT ON ALL TABLES IN SCHEMA public TO {}",
-        demo::sql::ident(&login.name)
+        demo::sql::quote_identifier(&login.name)
     );
-    demo::sql::run(&mut owner.connect().await.unwrap(), &grant)
+    demo::sql::execute_script(&mut owner.connect().await.unwrap(), &grant)
         .await
         .unwrap();
     let place = shop

@@ -4,9 +4,9 @@
 use std::fs;
 use std::time::Duration;
 
-use demo::provider::{Charge, ChargeStatus, Reach, ResponseMode};
+use demo::provider::{Charge, ChargeStatus, DefaultProviderBehaviour, EndpointAvailability};
 use demo::traffic::TrafficRate;
-use demo::world::{World, WorldOptions};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use guard::action::Request;
 use payments::ids::RecordId;
 use regex::Regex;
@@ -22,7 +22,7 @@ use crate::support::scene::{Console, Scene, adapter_at};
 use crate::support::team::{Team, ask, setting};
 
 /// The hour before the console starts, at 4 orders a second.
-async fn sold_for_an_hour(world: &World) {
+async fn sold_for_an_hour(world: &DemoEnvironment) {
     const SOLD: &str = "WITH sold AS (
           SELECT 'past_' || n AS id, now() - interval '1 hour' + n * interval '250 ms' AS at FROM generate_series(1, 14400) n
         ), paid AS (
@@ -37,26 +37,24 @@ async fn sold_for_an_hour(world: &World) {
         ) SELECT id || ' ' || extract(epoch FROM at)::bigint FROM sold ORDER BY at";
     let sold = ask(world, SOLD).await;
     ask(world, "ANALYZE").await;
-    world
-        .provider()
-        .remember(
-            sold.iter()
-                .map(|row| row.split_once(' ').unwrap())
-                .map(|(id, created)| Charge {
-                    id: id.to_owned(),
-                    reference: Some(id.to_owned()),
-                    idempotency_key: None,
-                    order_id: id.to_owned(),
-                    status: ChargeStatus::Succeeded,
-                    amount: 500,
-                    captured: 500,
-                    refunded: 0,
-                    currency: "EUR".to_owned(),
-                    created: created.parse().unwrap(),
-                    livemode: false,
-                    failure_code: None,
-                }),
-        );
+    world.provider_control().add_historical_charges(
+        sold.iter()
+            .map(|row| row.split_once(' ').unwrap())
+            .map(|(id, created)| Charge {
+                id: id.to_owned(),
+                reference: Some(id.to_owned()),
+                idempotency_key: None,
+                order_id: id.to_owned(),
+                status: ChargeStatus::Succeeded,
+                amount: 500,
+                captured: 500,
+                refunded: 0,
+                currency: "EUR".to_owned(),
+                created: created.parse().unwrap(),
+                livemode: false,
+                failure_code: None,
+            }),
+    );
 }
 
 /// A way to the server that goes mute while the switch is on; what was open then is cut afterwards.
@@ -89,24 +87,24 @@ async fn network(server: u16) -> (u16, watch::Sender<bool>) {
 }
 
 /// The provider fails, and a pod dies with its calls while the recoverer is away.
-async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) {
-    let usual = ResponseMode::default();
+async fn service_faults(world: &DemoEnvironment, mut dice: fastrand::Rng, until: Instant) {
+    let usual = DefaultProviderBehaviour::default();
     let mut modes = [
-        ResponseMode {
+        DefaultProviderBehaviour {
             latency: Duration::from_secs(1),
             ..usual
         },
-        ResponseMode {
+        DefaultProviderBehaviour {
             latency: Duration::from_secs(3),
             ..usual
         },
-        ResponseMode {
-            charging: Reach::NoResponse,
+        DefaultProviderBehaviour {
+            charging: EndpointAvailability::NoResponse,
             ..usual
         },
-        ResponseMode {
-            charging: Reach::Unavailable,
-            reading: Reach::Unavailable,
+        DefaultProviderBehaviour {
+            charging: EndpointAvailability::Unavailable,
+            reading: EndpointAvailability::Unavailable,
             ..usual
         },
     ];
@@ -117,22 +115,22 @@ async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) 
         .cycle()
         .take_while(|_| Instant::now() < until)
     {
-        world.provider().set_response_mode(mode);
-        world.service().lock().await.kill_recoverer();
+        world.provider_control().set_default_behaviour(mode);
+        world.service().lock().await.kill_recovery_worker();
         sleep(Duration::from_secs(dice.u64(2..6))).await;
         let pod = dice.usize(..2);
         world.service().lock().await.kill_pod(pod);
-        world.provider().set_response_mode(usual);
+        world.provider_control().set_default_behaviour(usual);
         sleep(Duration::from_secs(dice.u64(2..25))).await;
-        world.service().lock().await.revive_pod(pod).await.unwrap();
-        world.service().lock().await.revive_recoverer();
+        world.service().lock().await.restart_pod(pod).await.unwrap();
+        world.service().lock().await.restart_recovery_worker();
         sleep(Duration::from_secs(dice.u64(15..40))).await;
     }
 }
 
 /// The console loses its network or its connections, or waits behind a lock.
 async fn database_faults(
-    world: &World,
+    world: &DemoEnvironment,
     mute: &watch::Sender<bool>,
     mut dice: fastrand::Rng,
     until: Instant,
@@ -154,7 +152,7 @@ async fn database_faults(
 }
 
 /// Somebody else finishes whatever the guard lets them, in a race with clients and recoverer.
-async fn second_operator(world: &World, console: &mut Console, until: Instant) {
+async fn second_operator(world: &DemoEnvironment, console: &mut Console, until: Instant) {
     const EXPIRED: &str = "SELECT scope || ' ' || key FROM idempotency_keys
         WHERE status = 'processing' AND locked_until < now() LIMIT 3";
     while Instant::now() < until {
@@ -190,10 +188,10 @@ fn size(console: &Pty) -> (usize, usize) {
     )
 }
 
-fn charged(world: &World, order: &str) -> usize {
+fn charged(world: &DemoEnvironment, order: &str) -> usize {
     world
-        .provider()
-        .charges(order)
+        .provider_control()
+        .list_order_charges(order)
         .iter()
         .filter(|charge| charge.captured > 0)
         .count()
@@ -201,7 +199,11 @@ fn charged(world: &World, order: &str) -> usize {
 
 /// Holds every good word of the screen against the tables and the provider's ledger, and now and then
 /// asks about all that waits.
-async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(usize, usize)> {
+async fn first_operator(
+    world: &DemoEnvironment,
+    console: &Pty,
+    until: Instant,
+) -> Vec<(usize, usize)> {
     let good = Regex::new(r"(?s)data (\d+) s old.*ok +Nothing stuck").unwrap();
     let (mut sizes, mut calm, mut red) = (Vec::new(), 0, 0);
     while Instant::now() < until {
@@ -252,24 +254,29 @@ async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(us
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let (cluster, seed) = (shared().await, setting("UNSTUCK_SEED", 11));
-    let Some((server, _)) = cluster.loopback().filter(|_| cfg!(target_os = "linux")) else {
+    let Some((server, _)) = cluster
+        .tcp_port_and_password()
+        .filter(|_| cfg!(target_os = "linux"))
+    else {
         return;
     };
-    let options = WorldOptions {
+    let options = DemoEnvironmentOptions {
         seed,
         traffic: TrafficRate::PerSecond(4),
-        ..WorldOptions::quiet(None)
+        ..DemoEnvironmentOptions::without_traffic(None)
     };
-    let world = Box::pin(World::start_in(cluster, options)).await.unwrap();
+    let world = Box::pin(DemoEnvironment::start_on_cluster(cluster, options))
+        .await
+        .unwrap();
     sold_for_an_hour(&world).await;
     let (port, mute) = network(server).await;
     let address = world
-        .console_url()
+        .operator_database_url()
         .replace(&format!(":{server}/"), &format!(":{port}/"));
     let team = Team::new(&world.provider_url(), &[("demo", address)]).await;
     let mut console = team.console(&["--act"]).start();
     console.wait_for("Nothing stuck");
-    let store = Scene::patient(Scene::store_options(world.console_options()));
+    let store = Scene::patient(Scene::store_options(world.operator_connect_options()));
     let mut second = Console::open("lee", store, adapter_at(&world.provider_url())).await;
 
     let mut dice = fastrand::Rng::with_seed(seed);

@@ -1,8 +1,11 @@
 //! The approver: finding the request, reading the whole plan, the own look-up, and a yes or a no.
 
 use console::dialog::Dialog;
-use console::texts::{MORE_TO_TYPE, NO_PASTING, READ_ONLY, TYPED_TOO_FAST, WILL_NOT_HAPPEN};
-use console::{Acting, Model, Msg};
+use console::texts::{
+    PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE,
+    WILL_NOT_HAPPEN_HEADING,
+};
+use console::{Model, Msg, WriteMode};
 use guard::approval::ApprovalState;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Operator, Version};
@@ -32,7 +35,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     for line in [
         "WHAT WILL HAPPEN, IN ORDER",
         "take the lease (attempt 3 -> 4)",
-        WILL_NOT_HAPPEN,
+        WILL_NOT_HAPPEN_HEADING,
         "PLAN HASH",
     ] {
         shows(&console, line);
@@ -50,7 +53,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
         .keys("A")
         .write(yes().strip_suffix('0').expect("the last digit"))
         .keys("<Enter>");
-    shows(&console, &format!("(1 {MORE_TO_TYPE})"));
+    shows(&console, &format!("(1 {PHRASE_INCOMPLETE_HINT})"));
     assert_eq!(sent(&console), Vec::<&str>::new());
     console.write("0").keys("<Enter>");
     assert_eq!(sent(&console), ["approve"]);
@@ -107,11 +110,11 @@ fn a_yes_takes_no_paste_and_no_burst() {
     let mut console = looked_up_too("dark");
     console.keys("A");
     console.send(Msg::Paste(yes()));
-    shows(&console, NO_PASTING);
+    shows(&console, PASTE_DISABLED_NOTICE);
     for c in yes().chars() {
-        console.send(Msg::Key(console::keys::key::Chord::char(c)));
+        console.send(Msg::Key(console::keys::key::Chord::from_char(c)));
     }
-    shows(&console, TYPED_TOO_FAST);
+    shows(&console, TYPED_TOO_FAST_NOTICE);
     console.keys("<Enter>");
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
@@ -203,7 +206,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
     }
 }
 
-fn record_facts(console: &mut Console) -> &mut guard::record_facts::RecordFacts {
+fn record_facts(console: &mut Console) -> &mut guard::record_facts::RecordWithHistory {
     console
         .records
         .values_mut()
@@ -276,7 +279,11 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         assert!(console.model.dialog.is_none());
     }
     assert!(
-        console.keys(":approve<Enter>").model.plan().is_some(),
+        console
+            .keys(":approve<Enter>")
+            .model
+            .plan_dialog()
+            .is_some(),
         "one waits"
     );
     console.keys("<Esc>");
@@ -299,9 +306,9 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
 fn a_console_that_only_reads_shows_the_request_and_answers_nothing() {
     let mut console = asked("dark");
     sits_down(&mut console, "lee");
-    console.model.world.setup.acting = Acting::Off;
+    console.model.world.setup.acting = WriteMode::Off;
     console.keys("8<Enter>R");
-    shows(&console, READ_ONLY);
+    shows(&console, READ_ONLY_NOTICE);
     console.keys("<Enter>");
     shows_not(&console, "Reason for refusing");
     assert_eq!(sent(&console), Vec::<&str>::new());

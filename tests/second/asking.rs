@@ -1,12 +1,12 @@
 //! The asker: from the plan to the request, what the plan says meanwhile, the answer, and going on without one.
 
 use console::Msg;
-use console::effect::Run;
-use console::msg::{Acted, GuardMsg};
-use console::texts::{NEEDS_APPROVAL, NO_PASTING};
+use console::effect::DialogRunNumber;
+use console::msg::{ActionResult, PlanDialogResponse};
+use console::texts::{NEEDS_APPROVAL_NOTICE, PASTE_DISABLED_NOTICE};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
-use guard::plan::EXPIRED;
+use guard::plan::PLAN_EXPIRED_MESSAGE;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{LogId, Version};
 
@@ -24,7 +24,7 @@ const ASK_AGAIN: &str = "Resume again to make a new request.";
 fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
     let mut console = looked_up("dark");
     console.keys("2<Enter>ar");
-    shows(&console, &format!("! {NEEDS_APPROVAL}"));
+    shows(&console, &format!("! {NEEDS_APPROVAL_NOTICE}"));
     shows(
         &console,
         "prod is production, where every EUR amount needs it.",
@@ -107,7 +107,7 @@ fn a_record_that_changes_while_it_is_read_is_not_asked_about() {
 fn the_page_that_says_what_is_sent_ends_with_the_plan() {
     let mut console = about_to_ask("dark");
     console.wait(121);
-    shows(&console, EXPIRED);
+    shows(&console, PLAN_EXPIRED_MESSAGE);
     console.poll_now();
     console.keys("<Enter>");
     assert_eq!(sent(&console), Vec::<&str>::new());
@@ -116,8 +116,8 @@ fn the_page_that_says_what_is_sent_ends_with_the_plan() {
 #[test]
 fn an_answer_of_another_run_changes_nothing() {
     let mut console = about_to_ask("dark");
-    let old = Run(console.model.last_run.0 - 1);
-    let acted = Acted {
+    let old = DialogRunNumber(console.model.last_run.0 - 1);
+    let acted = ActionResult {
         outcome: Outcome::Done {
             log: Some(LogId(1)),
             detail: None,
@@ -125,9 +125,9 @@ fn an_answer_of_another_run_changes_nothing() {
         evidence: None,
         after: Ok(None),
     };
-    console.send(Msg::Guard(old, GuardMsg::Acted(Box::new(acted))));
+    console.send(Msg::Guard(old, PlanDialogResponse::Acted(Box::new(acted))));
     shows(&console, "NOTHING IS CHANGED.");
-    console.send(Msg::Guard(old, GuardMsg::Checked(Ok(None))));
+    console.send(Msg::Guard(old, PlanDialogResponse::Checked(Ok(None))));
     shows(&console, "NOTHING IS CHANGED.");
 }
 
@@ -286,7 +286,7 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
     console.keys("<C-u>").write("INC-7").keys("<Enter>");
     shows(&console, "!! BREAK GLASS");
     console.send(Msg::Paste(PHRASE.into()));
-    shows(&console, NO_PASTING);
+    shows(&console, PASTE_DISABLED_NOTICE);
     let acts = console.acts;
     console.keys("<Enter>");
     assert_eq!(console.acts, acts);

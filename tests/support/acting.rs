@@ -5,11 +5,11 @@ use std::path::Path;
 
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, draw};
+use guard::plan::{Armed, OperatorInput, make_plan};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use mapping::Mapping;
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Mode, Observed, ObservedMoney};
+use payments::evidence::{Absence, ChargeAmounts, Class, Evidence, LookupOutcome, Mode, Observed};
 use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
 use payments::policy::Context;
 use payments::time::Now;
@@ -19,7 +19,8 @@ use super::store::{demo, policy};
 
 /// The first schema of a configuration.
 pub fn described(text: &str) -> Mapping {
-    let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
+    let config =
+        config::parse_config(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
     config.schemas.into_iter().next().expect("a schema")
 }
 
@@ -34,30 +35,35 @@ pub fn context() -> Context {
     }
 }
 
-pub fn arm(request: Request, facts: &RecordFacts) -> (Armed, Vec<PlanLine>) {
+pub fn arm(request: Request, facts: &RecordWithHistory) -> (Armed, Vec<PlanLine>) {
     let (now, context) = (Now(facts.at), context());
-    let plan = draw(request, facts, &context, now).unwrap_or_else(|refused| panic!("{refused}"));
-    let lines = plan.promises().to_vec();
+    let plan =
+        make_plan(request, facts, &context, now).unwrap_or_else(|refused| panic!("{refused}"));
+    let lines = plan.planned_effects().to_vec();
     let input = OperatorInput {
         reason: "the bank says it is paid".to_owned(),
         ticket: "INC-2291".to_owned(),
-        phrase: plan.phrase().shown().to_owned(),
+        phrase: plan.confirmation_phrase().display_text().to_owned(),
         ..OperatorInput::default()
     };
     (
-        plan.arm(facts, &input, &context, now)
+        plan.authorise(facts, &input, &context, now)
             .unwrap_or_else(|refused| panic!("{refused}")),
         lines,
     )
 }
 
 /// Asks the provider, which has one charge, and stores what it said.
-pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordFacts {
-    let before = store.record_facts(id).await.unwrap().expect("the payment");
+pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
+    let before = store
+        .load_record_with_history(id)
+        .await
+        .unwrap()
+        .expect("the payment");
     let (armed, _) = arm(Request::LookUp, &before);
     let record = &before.detail.record;
     let amount = record.money.as_ref().expect("an amount").minor;
-    let money = ObservedMoney {
+    let money = ChargeAmounts {
         amount,
         captured: Some(amount),
         refunded: Some(0),
@@ -93,19 +99,27 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordFacts {
         disputed: None,
         steps: Vec::new(),
     };
-    let intent = store.begin_lookup(&armed).await.unwrap();
-    let kept = store.keep(armed, intent, &evidence).await;
+    let intent = store.log_provider_lookup_intent(&armed).await.unwrap();
+    let kept = store.store_lookup_result(armed, intent, &evidence).await;
     assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
-    store.record_facts(id).await.unwrap().expect("the payment")
+    store
+        .load_record_with_history(id)
+        .await
+        .unwrap()
+        .expect("the payment")
 }
 
 /// Reads the record, and does what is asked.
 pub async fn act(store: &PgStore, id: &RecordId, request: Request) -> Outcome {
     store
-        .act(
+        .execute_guarded_change(
             arm(
                 request,
-                &store.record_facts(id).await.unwrap().expect("the record"),
+                &store
+                    .load_record_with_history(id)
+                    .await
+                    .unwrap()
+                    .expect("the record"),
             )
             .0,
         )

@@ -7,7 +7,9 @@
 
 use std::ops::{Deref, DerefMut};
 
-use demo::cluster::{Cluster, ClusterOptions, LabDatabase, StatementLog, SynchronousCommit};
+use demo::cluster::{
+    Cluster, ClusterOptions, StatementLogging, SynchronousCommit, TemporaryDatabase,
+};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 use tokio::sync::OnceCell;
@@ -32,7 +34,7 @@ pub async fn own() -> Cluster {
 /// What the tests ask of a cluster.
 pub fn options() -> ClusterOptions {
     ClusterOptions {
-        log_statements: StatementLog::All,
+        log_statements: StatementLogging::All,
         synchronous_commit: SynchronousCommit::On,
         settings: vec![
             ("max_connections".to_owned(), "300".to_owned()),
@@ -45,20 +47,20 @@ pub fn options() -> ClusterOptions {
 
 /// A database whose server's statement log is checked when it is dropped, so that no test can forget the check.
 pub struct WatchedDatabase {
-    database: LabDatabase,
+    database: TemporaryDatabase,
     _log: LogGuard,
 }
 
 impl Deref for WatchedDatabase {
-    type Target = LabDatabase;
+    type Target = TemporaryDatabase;
 
-    fn deref(&self) -> &LabDatabase {
+    fn deref(&self) -> &TemporaryDatabase {
         &self.database
     }
 }
 
 impl DerefMut for WatchedDatabase {
-    fn deref_mut(&mut self) -> &mut LabDatabase {
+    fn deref_mut(&mut self) -> &mut TemporaryDatabase {
         &mut self.database
     }
 }
@@ -78,10 +80,10 @@ pub async fn fresh_database(test: &str) -> WatchedDatabase {
 /// `prepare` must leave no connection open: the server refuses to copy a database that somebody uses.
 pub async fn prepared(
     cluster: &Cluster,
-    template: &OnceCell<LabDatabase>,
+    template: &OnceCell<TemporaryDatabase>,
     purpose: &str,
-    prepare: impl AsyncFn(&LabDatabase),
-) -> LabDatabase {
+    prepare: impl AsyncFn(&TemporaryDatabase),
+) -> TemporaryDatabase {
     let make = async |purpose: &str| {
         let database = cluster
             .create_database(purpose)

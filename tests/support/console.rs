@@ -5,19 +5,23 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chrono::TimeDelta;
-use console::effect::{Effect, GroupTask, Run};
+use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use console::keys::key::{Chord, Key};
-use console::msg::{Acted, GroupMsg, GuardMsg, LookUpReport, Polled};
+use console::msg::{
+    ActionResult, BulkTaskResponse, PaymentLookUpResult, PlanDialogResponse, SnapshotPollResult,
+};
 use console::place::ScreenId;
 use console::tab::Screen;
-use console::{Acting, Model, Msg, update};
+use console::{Model, Msg, WriteMode, update};
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
-use guard::record_facts::RecordFacts;
-use guard::saved_plan::{Origin, Progress, Proposal, SavedPlan, restrict_to_batch};
+use guard::record_facts::RecordWithHistory;
+use guard::saved_plan::{
+    PlanOrigin, Progress, ProposedRecoveryStep, SavedPlan, exclude_unbatchable_steps,
+};
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::trend::History;
+use monitor::trend::SignalCountHistory;
 use payments::answer::Answer;
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep};
 use payments::ids::{
@@ -46,7 +50,7 @@ pub struct Console {
     /// What the database will say to an action.
     pub verdict: Option<Outcome>,
     /// Records as the database has them.
-    pub records: BTreeMap<RecordId, RecordFacts>,
+    pub records: BTreeMap<RecordId, RecordWithHistory>,
     /// Every effect so far, in words.
     pub effects: Vec<String>,
     /// What is known to the ticket screen, and what it exported.
@@ -68,12 +72,12 @@ pub struct Console {
 impl Console {
     /// A console in production with `--act`, connected, looking at a snapshot.
     pub fn showing(snapshot: Snapshot) -> Self {
-        Self::with(snapshot, "dark", Acting::On)
+        Self::with(snapshot, "dark", WriteMode::On)
     }
 
     /// The same, in a look.
-    pub fn with(snapshot: Snapshot, look_name: &str, acting: Acting) -> Self {
-        static HISTORIES: OnceLock<BTreeMap<Signal, History>> = OnceLock::new();
+    pub fn with(snapshot: Snapshot, look_name: &str, acting: WriteMode) -> Self {
+        static HISTORIES: OnceLock<BTreeMap<Signal, SignalCountHistory>> = OnceLock::new();
         let mut console = Self::blank(look_name, acting);
         let is_incident = snapshot == incident();
         console.model.world.histories = if is_incident {
@@ -105,8 +109,8 @@ impl Console {
     }
 
     /// A console that knows nothing yet.
-    pub fn blank(look_name: &str, acting: Acting) -> Self {
-        static RECORDS: OnceLock<BTreeMap<RecordId, RecordFacts>> = OnceLock::new();
+    pub fn blank(look_name: &str, acting: WriteMode) -> Self {
+        static RECORDS: OnceLock<BTreeMap<RecordId, RecordWithHistory>> = OnceLock::new();
         let records = RECORDS.get_or_init(|| {
             let all = hostile();
             all.stuck
@@ -150,7 +154,7 @@ impl Console {
             if is_look_up(effect) {
                 self.lookups += 1;
             } else {
-                self.acts += usize::from(effect.changes_something());
+                self.acts += usize::from(effect.changes_external_state());
             }
         }
         self.wished.extend(effects);
@@ -173,7 +177,7 @@ impl Console {
         self.generation += 1;
         self.polled = self.now;
         self.world = Some(snapshot.clone());
-        self.send(Msg::Polled(Polled {
+        self.send(Msg::Polled(SnapshotPollResult {
             generation: self.generation,
             result: Ok(snapshot.into()),
             next_try: None,
@@ -188,7 +192,7 @@ impl Console {
             why: "connection refused".into(),
         };
         let next_try = Some(Seconds(4).after(self.now.0));
-        self.send(Msg::Polled(Polled {
+        self.send(Msg::Polled(SnapshotPollResult {
             generation: self.generation,
             result: Err(why),
             next_try,
@@ -264,7 +268,7 @@ impl Console {
                     (named_key(name).expect("a key"), after)
                 }
                 _ => (
-                    Chord::char(c),
+                    Chord::from_char(c),
                     rest.strip_prefix(c).expect("its first character"),
                 ),
             };
@@ -294,7 +298,7 @@ impl Console {
         }
     }
 
-    fn read(&self, id: &RecordId) -> Option<RecordFacts> {
+    fn read(&self, id: &RecordId) -> Option<RecordWithHistory> {
         let mut record_facts = self.records.get(id).cloned()?;
         record_facts.at = self.now.0;
         aged(&mut record_facts, self.now.0);
@@ -337,17 +341,21 @@ impl Console {
             }
             Effect::Prepare(run, id) => {
                 let read = self.read(&id).map(Box::new);
-                self.send(Msg::Guard(run, GuardMsg::Prepared(Ok(read))));
+                self.send(Msg::Guard(run, PlanDialogResponse::Prepared(Ok(read))));
             }
             Effect::Check(run, id) => {
                 let read = self.read(&id).map(Box::new);
-                self.send(Msg::Guard(run, GuardMsg::Checked(Ok(read))));
+                self.send(Msg::Guard(run, PlanDialogResponse::Checked(Ok(read))));
             }
             Effect::Act(run, armed) => {
-                let id = armed.id();
-                let action = armed.order().action;
+                let id = armed.record_id();
+                let action = armed.database_command().action;
                 if self.verdict.is_none() {
-                    self.change(&id, action, armed.order().expect.provider_ref.clone());
+                    self.change(
+                        &id,
+                        action,
+                        armed.database_command().expect.provider_ref.clone(),
+                    );
                 }
                 let done = Outcome::Done {
                     log: Some(LogId(9921)),
@@ -357,7 +365,7 @@ impl Console {
                 let after = Ok(self.read(&id));
                 self.send(Msg::Guard(
                     run,
-                    GuardMsg::Acted(Box::new(Acted {
+                    PlanDialogResponse::Acted(Box::new(ActionResult {
                         outcome,
                         evidence: None,
                         after,
@@ -365,10 +373,13 @@ impl Console {
                 ));
             }
             Effect::ApprovalAction(run, consent) => {
-                let (id, login) = (consent.id(), self.model.world.setup.context.role.clone());
+                let (id, login) = (
+                    consent.record_id(),
+                    self.model.world.setup.context.role.clone(),
+                );
                 if self.verdict.is_none() {
                     let record_facts = self.records.get_mut(&id).expect("a record");
-                    consented(record_facts, consent.order(), &login, self.now.0);
+                    consented(record_facts, consent.database_command(), &login, self.now.0);
                 }
                 let outcome = self.verdict.clone().unwrap_or(Outcome::Done {
                     log: Some(LogId(9921)),
@@ -377,7 +388,7 @@ impl Console {
                 let after = Ok(self.read(&id));
                 self.send(Msg::Guard(
                     run,
-                    GuardMsg::Acted(Box::new(Acted {
+                    PlanDialogResponse::Acted(Box::new(ActionResult {
                         outcome,
                         evidence: None,
                         after,
@@ -391,11 +402,11 @@ impl Console {
                 entry.detail = Some("Closed: the change never reached the database.".into());
                 self.send(Msg::Guard(
                     run,
-                    GuardMsg::ReadBack(Ok(Some(Box::new(entry)))),
+                    PlanDialogResponse::ReadBack(Ok(Some(Box::new(entry)))),
                 ));
             }
-            Effect::Group(run, GroupTask::LookUp(ids)) => self.look_up_group(run, ids),
-            Effect::Group(run, GroupTask::Plan(ids)) => self.plan_group(run, &ids),
+            Effect::Group(run, BulkPaymentTask::LookUp(ids)) => self.look_up_group(run, ids),
+            Effect::Group(run, BulkPaymentTask::Plan(ids)) => self.plan_group(run, &ids),
             Effect::Copy(text) => {
                 self.copied.push(text);
                 self.send(Msg::Notice("Copied.".into()));
@@ -421,7 +432,7 @@ impl Console {
 
     /// Returns the provider's response, and stores it unless the console is read-only.
     fn look_up(&mut self, id: &RecordId) -> Evidence {
-        let stored = self.model.world.setup.acting == Acting::On;
+        let stored = self.model.world.setup.acting == WriteMode::On;
         let newest = self.records[id]
             .evidence
             .iter()
@@ -458,7 +469,7 @@ impl Console {
         found
     }
 
-    fn look_up_group(&mut self, run: Run, ids: Vec<RecordId>) {
+    fn look_up_group(&mut self, run: DialogRunNumber, ids: Vec<RecordId>) {
         let progress = Progress {
             done: ids.len(),
             ..Progress::start(ids.len())
@@ -470,31 +481,36 @@ impl Console {
                 .read(&id)
                 .zip(evidence)
                 .ok_or_else(|| "There is no such record.".to_owned());
-            reports.push(LookUpReport { id, result });
+            reports.push(PaymentLookUpResult { id, result });
         }
-        for msg in [GroupMsg::LookedUp(progress, reports), GroupMsg::Ended] {
-            self.send(Msg::Guard(run, GuardMsg::Group(msg)));
+        for msg in [
+            BulkTaskResponse::LookedUp(progress, reports),
+            BulkTaskResponse::Ended,
+        ] {
+            self.send(Msg::Guard(run, PlanDialogResponse::Group(msg)));
         }
     }
 
-    fn plan_group(&mut self, run: Run, ids: &[RecordId]) {
+    fn plan_group(&mut self, run: DialogRunNumber, ids: &[RecordId]) {
         let context = self.model.world.setup.context.clone();
         let mut proposals = Vec::new();
         for id in ids {
             let evidence = self.records.contains_key(id).then(|| self.look_up(id));
             if let Some((facts, evidence)) = self.read(id).zip(evidence) {
-                proposals.push(Proposal::new(facts, evidence, &context, self.now));
+                proposals.push(ProposedRecoveryStep::new(
+                    facts, evidence, &context, self.now,
+                ));
             }
         }
-        restrict_to_batch(&mut proposals);
+        exclude_unbatchable_steps(&mut proposals);
         let plan = SavedPlan::new(
-            Origin::new("payments", &context),
+            PlanOrigin::new("payments", &context),
             &proposals,
             &context,
             self.now,
         );
-        let planned = GroupMsg::Planned(Box::new(plan), Vec::new());
-        self.send(Msg::Guard(run, GuardMsg::Group(planned)));
+        let planned = BulkTaskResponse::Planned(Box::new(plan), Vec::new());
+        self.send(Msg::Guard(run, PlanDialogResponse::Group(planned)));
     }
 
     fn change(&mut self, id: &RecordId, action: &str, charge: Option<ProviderRef>) {
@@ -530,7 +546,10 @@ impl Console {
 
     /// The state of a screen.
     pub fn screen<S: Screen>(&self, id: ScreenId) -> &S {
-        self.model.screens.state(id).expect("such a screen")
+        self.model
+            .screens
+            .downcast_screen(id)
+            .expect("such a screen")
     }
 
     /// The words on a wide terminal.
@@ -561,7 +580,7 @@ impl Console {
     /// Types a text into a field.
     pub fn write(&mut self, text: &str) -> &mut Self {
         for c in text.chars() {
-            self.key(Chord::char(c));
+            self.key(Chord::from_char(c));
         }
         self.settle();
         self
@@ -569,10 +588,12 @@ impl Console {
 }
 
 /// An hour of samples that end at what the snapshot says.
-fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, History> {
-    let mut all: BTreeMap<Signal, History> = BTreeMap::new();
+fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, SignalCountHistory> {
+    let mut all: BTreeMap<Signal, SignalCountHistory> = BTreeMap::new();
     for signal in Signal::ALL {
-        let count = snapshot.signal_count(signal).map_or(0, |p| p.count.least());
+        let count = snapshot
+            .signal_count(signal)
+            .map_or(0, |p| p.count.lower_bound());
         for minute in (1..60_u64).rev() {
             let value = if minute > 22 {
                 0
@@ -587,7 +608,7 @@ fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, History> {
 
 /// A look-up asks the provider and changes nothing.
 fn is_look_up(effect: &Effect) -> bool {
-    matches!(effect, Effect::Group(_, GroupTask::LookUp(_)))
+    matches!(effect, Effect::Group(_, BulkPaymentTask::LookUp(_)))
 }
 
 fn named_key(name: &str) -> Option<Chord> {
@@ -610,19 +631,24 @@ fn named_key(name: &str) -> Option<Chord> {
 fn name(effect: &Effect) -> String {
     match effect {
         Effect::Act(run, armed) => {
-            format!("Act({}, {} {})", run.0, armed.order().action, armed.id())
+            format!(
+                "Act({}, {} {})",
+                run.0,
+                armed.database_command().action,
+                armed.record_id()
+            )
         }
         Effect::ApprovalAction(run, consent) => {
             format!(
                 "Consent({}, {} {})",
                 run.0,
-                consent.order().action,
-                consent.id()
+                consent.database_command().action,
+                consent.record_id()
             )
         }
         Effect::Prepare(run, id) => format!("Prepare({}, {id})", run.0),
         Effect::Check(run, id) => format!("Check({}, {id})", run.0),
-        Effect::Acknowledge(sent) => format!("Acknowledge({})", sent.order().key),
+        Effect::Acknowledge(sent) => format!("Acknowledge({})", sent.database_command().key),
         Effect::Refused(event) => format!("Refused({})", event.what),
         Effect::Open(id) => format!("Open({id})"),
         Effect::Group(run, task) => format!("Group({}, {task:?})", run.0),

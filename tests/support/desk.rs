@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use console::effect::{ExportFile, TicketWish};
-use console::msg::TicketMsg;
+use console::effect::{ExportFile, SupportScreenRequest};
+use console::msg::SupportScreenResponse;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
-use payments::names::PaymentNames;
-use triage::candidates::{Candidate, Matched};
+use payments::names::PaymentDisplayInfo;
+use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
 use triage::case::Case;
-use triage::inquiry::CaseLookUp;
-use triage::others::Other;
+use triage::inquiry::TicketProviderLookups;
+use triage::others::AffectedPurchase;
 use triage::search_term::SearchTerm;
 
 use super::scenario::ago;
@@ -20,19 +20,19 @@ use super::scenario::ago;
 #[derive(Default)]
 pub struct Desk {
     /// What every question finds.
-    pub found: Vec<Candidate>,
+    pub found: Vec<PaymentSearchMatch>,
     /// What an amount and a day find.
-    pub paid: Vec<Candidate>,
+    pub paid: Vec<PaymentSearchMatch>,
     /// The only text that finds it.
     pub exactly: Option<&'static str>,
     /// What is known about the orders of records.
     pub cases: BTreeMap<RecordId, Case>,
     /// What the provider says when a ticket opens.
-    pub look_up: CaseLookUp,
+    pub look_up: TicketProviderLookups,
     /// The payments of whatever customer is asked about.
-    pub customer: Vec<Candidate>,
+    pub customer: Vec<PaymentSearchMatch>,
     /// Others with whatever cause is asked for.
-    pub others: Vec<Other>,
+    pub others: Vec<AffectedPurchase>,
     /// The texts that were looked for.
     pub asked: Vec<String>,
     /// The files that were written.
@@ -51,12 +51,14 @@ impl Desk {
         }
     }
 
-    pub fn answer(&mut self, wish: TicketWish) -> TicketMsg {
+    pub fn answer(&mut self, wish: SupportScreenRequest) -> SupportScreenResponse {
         match wish {
-            TicketWish::Find(search_number, clue) => {
+            SupportScreenRequest::Find(search_number, clue) => {
                 let (text, paid) = match clue {
                     SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
-                    SearchTerm::Respelled(_) => return TicketMsg::Found(search_number, Ok(vec![])),
+                    SearchTerm::Respelled(_) => {
+                        return SupportScreenResponse::Found(search_number, Ok(vec![]));
+                    }
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),
                 };
                 let found = match self.exactly {
@@ -65,22 +67,27 @@ impl Desk {
                     Some(_) | None => self.found.clone(),
                 };
                 self.asked.push(text);
-                TicketMsg::Found(search_number, Ok(found))
+                SupportScreenResponse::Found(search_number, Ok(found))
             }
-            TicketWish::Case(id) => {
+            SupportScreenRequest::Case(id) => {
                 let case = self.cases.get(&id).cloned().map(Box::new);
-                TicketMsg::Case(id, Ok(case))
+                SupportScreenResponse::Case(id, Ok(case))
             }
-            TicketWish::LookUp(id) => TicketMsg::LookedUp(id, Ok(self.look_up.clone())),
-            TicketWish::Customer(id) => TicketMsg::Customer(id, Ok(self.customer.clone())),
-            TicketWish::Others(cause, since) | TicketWish::Refunds(cause, since, _) => {
+            SupportScreenRequest::LookUp(id) => {
+                SupportScreenResponse::LookedUp(id, Ok(self.look_up.clone()))
+            }
+            SupportScreenRequest::Customer(id) => {
+                SupportScreenResponse::Customer(id, Ok(self.customer.clone()))
+            }
+            SupportScreenRequest::Others(cause, since)
+            | SupportScreenRequest::Refunds(cause, since, _) => {
                 let since_then = self
                     .others
                     .iter()
                     .filter(|other| other.at >= since)
                     .cloned()
                     .collect();
-                TicketMsg::Others(cause, since, Ok(since_then))
+                SupportScreenResponse::Others(cause, since, Ok(since_then))
             }
         }
     }
@@ -130,21 +137,21 @@ pub fn unasked(name: &str) -> Case {
     }
 }
 
-pub fn candidate(scope: &str, key: &str, order: &str, why: &str) -> Candidate {
-    Candidate {
+pub fn candidate(scope: &str, key: &str, order: &str, why: &str) -> PaymentSearchMatch {
+    PaymentSearchMatch {
         id: RecordId::new(scope, key),
         order: Some(OrderId::new(order)),
         payment: Some(PaymentId::new(order.replace("ord", "pay"))),
         why: why.into(),
         money: Some(Money::new(12_840, "EUR")),
         at: Some(ago(1_332)),
-        matched: Matched::Id,
-        names: PaymentNames::default(),
+        matched: SearchMatchKind::Id,
+        names: PaymentDisplayInfo::default(),
     }
 }
 
 /// One candidate, which is what was asked for.
-pub fn exact() -> Vec<Candidate> {
+pub fn exact() -> Vec<PaymentSearchMatch> {
     vec![candidate(
         "shop-eu",
         "ord-88213-7Q4K91",
@@ -154,7 +161,7 @@ pub fn exact() -> Vec<Candidate> {
 }
 
 /// The same order's name in two scopes, and an amount.
-pub fn ambiguous() -> Vec<Candidate> {
+pub fn ambiguous() -> Vec<PaymentSearchMatch> {
     vec![
         candidate(
             "shop-eu",
@@ -168,16 +175,16 @@ pub fn ambiguous() -> Vec<Candidate> {
             "ord_88213",
             "order ord_88213",
         ),
-        Candidate {
-            matched: Matched::Amount,
+        PaymentSearchMatch {
+            matched: SearchMatchKind::Amount,
             ..candidate("shop-eu", "ord-88219-2MZ017", "ord_88219", "amount and day")
         },
     ]
 }
 
 /// Others: one of today, one of an amount nobody knows, one of last week.
-pub fn others() -> Vec<Other> {
-    let orphan = Other {
+pub fn others() -> Vec<AffectedPurchase> {
+    let orphan = AffectedPurchase {
         id: None,
         order: None,
         order_code: None,
@@ -186,7 +193,7 @@ pub fn others() -> Vec<Other> {
         at_risk: Some(Money::new(1_200, "EUR")),
         what: "charge of acme-psp in report 2026-11-30, and no payment of ours".into(),
     };
-    let other = |key: &str, order: &str, seconds: u64, at_risk: Option<Money>| Other {
+    let other = |key: &str, order: &str, seconds: u64, at_risk: Option<Money>| AffectedPurchase {
         id: Some(RecordId::new("shop-eu", key)),
         order: Some(OrderId::new(order)),
         order_code: None,

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 use demo::cluster::Cluster;
-use store::options::APPLICATION;
+use store::options::CONSOLE_APPLICATION_NAME;
 
 use log::{Entry, Follower};
 use shapes::{Control, Shape};
@@ -126,7 +126,7 @@ pub struct LogGuard {
 impl LogGuard {
     pub fn over(cluster: &Cluster) -> Self {
         Self {
-            path: cluster.statement_log().ok(),
+            path: cluster.statement_log_path().ok(),
         }
     }
 
@@ -137,7 +137,7 @@ impl LogGuard {
         let mut watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
         let watch = watched
             .entry(path.clone())
-            .or_insert_with(|| Watch::new(path, APPLICATION));
+            .or_insert_with(|| Watch::new(path, CONSOLE_APPLICATION_NAME));
         watch.look();
         let shown = watch
             .broken

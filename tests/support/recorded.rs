@@ -28,13 +28,13 @@ impl RecordedConsole {
     }
 
     pub fn observe(&mut self, model: &Model, msg: &Msg, now: Now) {
-        self.masked.observe(model, msg, now);
+        self.masked.mirror_message(model, msg, now);
     }
 
     pub fn frame(&mut self, model: &Model, now: Now) {
         let mut terminal = Terminal::new(TestBackend::new(SIZE.0, SIZE.1)).expect("a terminal");
         terminal
-            .draw(|frame| self.masked.view(frame, now))
+            .draw(|frame| self.masked.draw(frame, now))
             .expect("a frame");
         let recording = terminal.backend().buffer().clone();
         self.screenshots

@@ -8,7 +8,7 @@
 use std::fmt::Write as _;
 
 use console::ui::{Role, Theme};
-use console::{Model, view};
+use console::{Model, draw_frame};
 use payments::time::Now;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -19,7 +19,7 @@ use ratatui::style::{Color, Modifier, Style};
 pub fn draw(model: &Model, width: u16, height: u16, now: Now) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a terminal");
     terminal
-        .draw(|frame| view(model, frame, now))
+        .draw(|frame| draw_frame(model, frame, now))
         .expect("a frame");
     terminal.backend().buffer().clone()
 }

@@ -2,32 +2,32 @@
 
 use std::time::Duration;
 
-use ::provider::{HttpProvider, Limits};
-use demo::provider::{Answer, ChargeScript};
-use demo::service::{PROVIDER, ServiceOptions};
-use demo::world::World;
+use ::provider::{HttpProvider, ProviderRequestLimits};
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
+use demo::service::{DEMO_PROVIDER_NAME, ServiceOptions};
+use demo::world::DemoEnvironment;
 use engine::clock;
 use guard::action::{Change, Request};
 use guard::approval::{self, ApprovalState};
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput};
 use payments::ids::ProviderName;
-use payments::policy::{Policy, ProviderTerms};
+use payments::policy::{Policy, ProviderGuarantees};
 use payments::time::Seconds;
-use unstuck::demo::lab_policy;
+use unstuck::demo::demo_policy;
 
 use super::scene::{Console, Scene, Stuck, by_hand, pause};
 
 /// The shortest times there are: a second between two look-ups, and nothing is under way after the lease.
-pub fn brisk() -> (Policy, ProviderTerms) {
+pub fn brisk() -> (Policy, ProviderGuarantees) {
     let policy = Policy {
         not_found_gap: Seconds(1),
         skew: Seconds(0),
-        ..lab_policy()
+        ..demo_policy()
     };
     (
         policy,
-        ProviderTerms {
+        ProviderGuarantees {
             key_retention: Some(Seconds(86_400)),
             settle: Seconds(0),
             escalate_after: None,
@@ -47,10 +47,10 @@ pub fn brisk_service() -> ServiceOptions {
 }
 
 /// A record whose call never reached the provider.
-pub fn never_arrived() -> ChargeScript {
-    ChargeScript {
-        answer: Answer::NeverArrived,
-        ..ChargeScript::default()
+pub fn never_arrived() -> MockChargeBehaviour {
+    MockChargeBehaviour {
+        answer: ChargeResponseDelivery::NeverArrived,
+        ..MockChargeBehaviour::default()
     }
 }
 
@@ -89,34 +89,40 @@ impl Two {
         for console in [&mut two.kim, &mut two.lee] {
             let (policy, terms) = brisk();
             console.context.policy = policy;
-            console.context.terms = [(ProviderName::new(PROVIDER), terms)].into_iter().collect();
+            console.context.terms = [(ProviderName::new(DEMO_PROVIDER_NAME), terms)]
+                .into_iter()
+                .collect();
         }
         two
     }
 
     /// The two logins of a world, and the demo's own times.
-    pub async fn in_world(world: &World) -> Self {
+    pub async fn in_world(world: &DemoEnvironment) -> Self {
         let adapter = || {
-            let adapter = ::provider::built_in("lab")
+            let adapter = ::provider::built_in_adapter("lab")
                 .expect("the lab's adapter")
-                .named(ProviderName::new(PROVIDER));
-            let limits = Limits {
+                .with_provider_name(ProviderName::new(DEMO_PROVIDER_NAME));
+            let limits = ProviderRequestLimits {
                 per_second: 500,
-                ..Limits::default()
+                ..ProviderRequestLimits::default()
             };
-            HttpProvider::open(adapter.at(world.provider_url()), &|_| None, limits)
-                .expect("an adapter")
+            HttpProvider::open(
+                adapter.with_base_address(world.provider_url()),
+                &|_| None,
+                limits,
+            )
+            .expect("an adapter")
         };
         Self {
             kim: Console::open(
                 "kim",
-                Scene::store_options(world.console_options()),
+                Scene::store_options(world.operator_connect_options()),
                 adapter(),
             )
             .await,
             lee: Console::open(
                 "lee",
-                Scene::store_options(world.approver_options()),
+                Scene::store_options(world.approver_connect_options()),
                 adapter(),
             )
             .await,
@@ -165,9 +171,9 @@ impl Two {
             ..OperatorInput::default()
         };
         let asked = plan
-            .ask(&facts, &input, &self.kim.context, clock::now())
+            .request_approval(&facts, &input, &self.kim.context, clock::now())
             .unwrap_or_else(|no| panic!("{no}"));
-        done(&self.kim.store.consent(asked).await);
+        done(&self.kim.store.submit_approval_action(asked).await);
     }
 
     async fn approve(&mut self, stuck: &Stuck) {
@@ -180,14 +186,14 @@ impl Two {
             .expect("a request");
         let context = &self.lee.context;
         let phrase =
-            approval::approvable(waiting, &facts, context).unwrap_or_else(|no| panic!("{no}"));
+            approval::approval_phrase(waiting, &facts, context).unwrap_or_else(|no| panic!("{no}"));
         let input = OperatorInput {
-            phrase: phrase.shown().to_owned(),
+            phrase: phrase.display_text().to_owned(),
             ..OperatorInput::default()
         };
-        let yes =
-            approval::approve(waiting, &facts, &input, context).unwrap_or_else(|no| panic!("{no}"));
-        done(&self.lee.store.consent(yes).await);
+        let yes = approval::approve_request(waiting, &facts, &input, context)
+            .unwrap_or_else(|no| panic!("{no}"));
+        done(&self.lee.store.submit_approval_action(yes).await);
     }
 
     /// Hands one record back; the number of the hand back.
@@ -202,7 +208,7 @@ impl Two {
         let resume = self.kim.read(stuck).await.resumes[0].clone();
         let back = approval::withdraw_retry_request(&resume, "", &self.kim.context)
             .unwrap_or_else(|no| panic!("{no}"));
-        done(&self.kim.store.consent(back).await);
+        done(&self.kim.store.submit_approval_action(back).await);
     }
 }
 

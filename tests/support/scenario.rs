@@ -2,34 +2,34 @@
 //!
 //! Nothing here has a clock: every snapshot is the same on every run.
 
-use console::world::SecondOperator;
+use console::world::DemoApproverConsole;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chrono::DateTime;
-use console::ui::{Look, Theme};
-use console::world::lesson::Practice;
-use console::{Acting, Setup};
+use console::ui::{Appearance, Theme};
+use console::world::lesson::PracticeDrillCatalogue;
+use console::{ConsoleSettings, WriteMode};
 use guard::log::LogEntry;
-use guard::record_facts::RecordFacts;
-use guard::server::ServerFacts;
+use guard::record_facts::RecordWithHistory;
+use guard::server::DatabaseServerInfo;
 use monitor::snapshot::{
-    ChangeEvent, Cost, Escalation, Offender, ProviderHealth, Recoverer, Signal, SignalCount,
-    Snapshot,
+    ChangeEvent, Escalation, PollCost, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
+    Signal, SignalCount, Snapshot,
 };
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{Class, Mode, Observed, ObservedMoney};
+use payments::evidence::{ChargeAmounts, Class, Mode, Observed};
 use payments::ids::{
     Attempt, Holder, Key as IdempotencyKey, LogId, Operator, OrderId, PaymentId, ProviderKey,
     ProviderName, ProviderRef, RecordId, Scope, Version,
 };
-use payments::money::{AtRisk, Count, Money, Totals};
+use payments::money::{Count, Money, MoneyAtRisk, Totals};
 use payments::payment::PaymentStatus;
-use payments::policy::{Context, Policy, ProviderTerms};
-use payments::rates::{Minute, Rates};
+use payments::policy::{Context, Policy, ProviderGuarantees};
+use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint};
-use payments::rule::{Breach, Reach, Rule, RuleReport, RuleState, Severity};
+use payments::rule::{Rule, RuleCheckCoverage, RuleReport, RuleState, RuleViolation, Severity};
 use payments::text::glyphs::Charset;
 use payments::time::{Instant, Seconds};
 use payments::timeline::TimelineEntry;
@@ -49,11 +49,19 @@ pub fn ago(seconds: u64) -> Instant {
 }
 
 /// A look by name: `dark`, `light`, `mono`, `ascii`.
-pub fn look(name: &str) -> Look {
-    static LOOKS: OnceLock<Vec<(&str, Look)>> = OnceLock::new();
+pub fn look(name: &str) -> Appearance {
+    static LOOKS: OnceLock<Vec<(&str, Appearance)>> = OnceLock::new();
     let looks = LOOKS.get_or_init(|| {
-        let unicode = |theme| Look::new(Theme::named(theme).expect("a theme"), Charset::Unicode);
-        let ascii = Look::new(Theme::named("dark").expect("a theme"), Charset::Ascii);
+        let unicode = |theme| {
+            Appearance::new(
+                Theme::load_built_in(theme).expect("a theme"),
+                Charset::Unicode,
+            )
+        };
+        let ascii = Appearance::new(
+            Theme::load_built_in("dark").expect("a theme"),
+            Charset::Ascii,
+        );
         vec![
             ("dark", unicode("dark")),
             ("light", unicode("light")),
@@ -80,13 +88,13 @@ fn policy() -> Policy {
 }
 
 /// What a console in production is started with.
-pub fn setup(look: Look, acting: Acting) -> Setup {
-    let terms = ProviderTerms {
+pub fn setup(look: Appearance, acting: WriteMode) -> ConsoleSettings {
+    let terms = ProviderGuarantees {
         key_retention: Some(Seconds(86_400)),
         settle: Seconds(60),
         escalate_after: None,
     };
-    Setup {
+    ConsoleSettings {
         context: Context {
             environment: Environment {
                 name: "prod".into(),
@@ -100,9 +108,9 @@ pub fn setup(look: Look, acting: Acting) -> Setup {
         acting,
         look,
         poll_every: Seconds(2),
-        second: SecondOperator::None,
-        practice: Practice::default(),
-        team: console::world::team::Team::default(),
+        second: DemoApproverConsole::None,
+        practice: PracticeDrillCatalogue::default(),
+        team: console::world::team::TeamSettings::default(),
         normals: BTreeMap::from([
             ("stuck".into(), 2),
             ("409".into(), 5),
@@ -233,14 +241,14 @@ pub fn stuck_records() -> Vec<Record> {
     ]
 }
 
-fn rates(bad_minutes: u64) -> Rates {
-    let mut rates = Rates::default();
+fn rates(bad_minutes: u64) -> ResponseCountsPerMinute {
+    let mut rates = ResponseCountsPerMinute::default();
     rates.known_since = Some(ago(3_600));
     for minute in 0..60_u64 {
         let start =
             DateTime::from_timestamp(ago(minute * 60).timestamp() / 60 * 60, 0).expect("a minute");
         let conflict = if minute < bad_minutes { 20 } else { 1 };
-        let counts = Minute {
+        let counts = ResponseCounts {
             requests: 412,
             ok: 380,
             conflict,
@@ -271,9 +279,9 @@ fn rule(number: u8, sentence: &str, severity: Severity, state: RuleState) -> Rul
 fn rules() -> Vec<RuleReport> {
     let holds = || RuleState::Holds {
         checked_at: ago(7),
-        reach: Reach::All(ago(400)),
+        reach: RuleCheckCoverage::All(ago(400)),
     };
-    let breach = |key: &str, minor: i64| Breach {
+    let breach = |key: &str, minor: i64| RuleViolation {
         scope: Some(Scope::new("shop-eu")),
         key: Some(IdempotencyKey::new(key)),
         order: None,
@@ -316,7 +324,7 @@ fn rules() -> Vec<RuleReport> {
             Severity::Critical,
             RuleState::Holds {
                 checked_at: ago(7),
-                reach: Reach::Since(ago(67)),
+                reach: RuleCheckCoverage::Since(ago(67)),
             },
         ),
         rule(
@@ -425,7 +433,7 @@ fn build_incident() -> Snapshot {
         live: Vec::new(),
         signals_off: BTreeMap::new(),
         // Every unknown payment here is one of a stuck record.
-        at_risk: Some(AtRisk {
+        at_risk: Some(MoneyAtRisk {
             money: [Money::new(108_670, "EUR")].into_iter().collect(),
             unpriced: 0,
             count: Some(Count::Exactly(9)),
@@ -467,7 +475,7 @@ fn build_incident() -> Snapshot {
             at,
         ),
         recoverer: Answer::known(
-            Recoverer {
+            RecoveryWorkerStatus {
                 last_at: Some(ago(660)),
                 last_what: Some("attempt 3 timed out, 6 records".into()),
                 next_at: Some(Seconds(40).after(at)),
@@ -476,7 +484,7 @@ fn build_incident() -> Snapshot {
         ),
         offenders: Answer::known(
             vec![
-                Offender {
+                RejectedClient {
                     scope: Scope::new("shop-eu"),
                     route: "POST /payments".into(),
                     key: Some(IdempotencyKey::new("ord-88213-7Q4K91")),
@@ -484,7 +492,7 @@ fn build_incident() -> Snapshot {
                     mismatches: 0,
                     last_at: ago(8),
                 },
-                Offender {
+                RejectedClient {
                     scope: Scope::new("kiosk"),
                     route: "POST /payments".into(),
                     key: None,
@@ -492,7 +500,7 @@ fn build_incident() -> Snapshot {
                     mismatches: 7,
                     last_at: ago(300),
                 },
-                Offender {
+                RejectedClient {
                     scope: Scope::new("shop-uk"),
                     route: "POST /payments".into(),
                     key: Some(IdempotencyKey::new("ord-77001-QQ0001")),
@@ -535,7 +543,7 @@ fn build_incident() -> Snapshot {
             }],
             at,
         ),
-        cost: Cost {
+        cost: PollCost {
             queries: 9,
             millis: 4,
         },
@@ -550,7 +558,7 @@ pub fn calm() -> Snapshot {
         Signal::ALL.into_iter().map(|s| pulse(s, 0, 0, 0)).collect(),
         at,
     );
-    snapshot.at_risk = Some(AtRisk::default());
+    snapshot.at_risk = Some(MoneyAtRisk::default());
     snapshot.stuck = Answer::known(vec![], at).into();
     snapshot.unknown = Answer::known(vec![], at).into();
     snapshot.escalated = Answer::known(vec![], at);
@@ -571,7 +579,7 @@ pub fn calm() -> Snapshot {
     for report in &mut snapshot.rules {
         report.state = RuleState::Holds {
             checked_at: ago(7),
-            reach: Reach::All(ago(400)),
+            reach: RuleCheckCoverage::All(ago(400)),
         };
     }
     snapshot
@@ -625,8 +633,8 @@ pub fn hostile() -> Snapshot {
 }
 
 /// What is learned on connecting.
-pub fn facts() -> ServerFacts {
-    ServerFacts {
+pub fn facts() -> DatabaseServerInfo {
+    DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
@@ -664,7 +672,7 @@ pub fn charge(record: &Record, class: Class) -> Observed {
         ))),
         class,
         raw: "succeeded".into(),
-        money: ObservedMoney {
+        money: ChargeAmounts {
             amount: minor,
             captured: Some(minor),
             refunded: Some(0),
@@ -677,7 +685,7 @@ pub fn charge(record: &Record, class: Class) -> Observed {
 }
 
 /// A record read whole.
-pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
+pub fn record_facts(record: &Record, at: Instant) -> RecordWithHistory {
     let line = |old: u64, lane: &str, what: &str, detail: Option<&str>, reference: Option<&str>| {
         TimelineEntry {
             at: ago(old),
@@ -688,9 +696,9 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
             money: None,
         }
     };
-    RecordFacts {
+    RecordWithHistory {
         detail: RecordDetail {
-            terms: payments::terms::OperationTerms::default(),
+            terms: payments::terms::PaymentMappingDetails::default(),
             provider_key: Some(ProviderKey::new(format!(
                 "pay:{}:{}",
                 record.id.scope, record.id.key

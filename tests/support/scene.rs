@@ -1,26 +1,30 @@
 //! A payment service with stuck records, its provider, and consoles as people use them.
 //!
 //! Everything is real: pods over HTTP, leases that expire, a provider that loses an answer, and consoles
-//! that go the whole way from look-up to guarded call. A scene is closed by [`Scene::close`], which
+//! that go the whole way from look-up to guarded call. A scene is closed by [`RecoveryStepRehearsal::close`], which
 //! looks at what the consoles did: at the server, in the tables, at the provider.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::demo::cluster::{Cluster, LabDatabase, Login};
-use ::demo::provider::{Answer, ChargeScript, LabProvider, ProviderControl};
-use ::demo::service::{PROVIDER, Recoverer, Service, ServiceBehaviour, ServiceOptions};
+use ::demo::cluster::{Cluster, DatabaseLogin, TemporaryDatabase};
+use ::demo::provider::{
+    ChargeResponseDelivery, DemoPaymentProvider, MockChargeBehaviour, ProviderControl,
+};
+use ::demo::service::{
+    DEMO_PROVIDER_NAME, DemoPaymentService, RecoveryWorkerMode, ServiceFlawSet, ServiceOptions,
+};
 use ::demo::sql;
-use ::provider::{HttpProvider, Limits};
-use console::effect::{Effect, GroupTask, Run};
-use console::msg::{Acted, GroupMsg, GuardMsg, Msg};
+use ::provider::{HttpProvider, ProviderRequestLimits};
+use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
+use console::msg::{ActionResult, BulkTaskResponse, Msg, PlanDialogResponse};
 use engine::account::{self, Account};
 use engine::clock;
 use guard::action::Request;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, Plan, Refused, draw};
-use guard::record_facts::RecordFacts;
+use guard::plan::{Armed, OperatorInput, Plan, StepRefusal, make_plan};
+use guard::record_facts::RecordWithHistory;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::policy::Context;
 use serde_json::{Value, json};
@@ -29,7 +33,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection, PgPool};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 use tokio::sync::{Notify, OnceCell, mpsc, watch};
-use unstuck::demo::lab_policy;
+use unstuck::demo::demo_policy;
 use unstuck::shell::act::{EffectRunner, EvidenceStorage};
 
 use super::PATIENCE;
@@ -57,9 +61,9 @@ pub struct ClientResponse {
 
 /// The service, the provider, the database.
 pub struct Scene {
-    pub service: Service,
-    pub provider: LabProvider,
-    pub database: LabDatabase,
+    pub service: DemoPaymentService,
+    pub provider: DemoPaymentProvider,
+    pub database: TemporaryDatabase,
     pub log: LogGuard,
     client: reqwest::Client,
     /// A superuser's, for looking.
@@ -78,7 +82,7 @@ pub fn by_hand() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_secs(1),
         provider_timeout: Duration::from_millis(300),
-        recoverer: Recoverer::Off {
+        recoverer: RecoveryWorkerMode::Off {
             why: "tests recover by hand",
         },
         ..ServiceOptions::default()
@@ -91,10 +95,10 @@ impl Scene {
     }
 
     pub async fn on_cluster(cluster: &Cluster, purpose: &str, options: ServiceOptions) -> Self {
-        static TEMPLATE: OnceCell<LabDatabase> = OnceCell::const_new();
+        static TEMPLATE: OnceCell<TemporaryDatabase> = OnceCell::const_new();
         let mut database = prepared(cluster, &TEMPLATE, purpose, async |database| {
             let owner = database.admin_options();
-            Service::create_schema(&owner, ServiceBehaviour::CORRECT)
+            DemoPaymentService::create_schema(&owner, ServiceFlawSet::CORRECT)
                 .await
                 .expect("the tables");
             install_unstuck(database).await;
@@ -104,15 +108,15 @@ impl Scene {
         })
         .await;
         let owner = database.admin_options();
-        let provider = LabProvider::start(7).await.expect("a provider");
-        let recoverer = Service::recoverer_login(&mut database)
+        let provider = DemoPaymentProvider::start(7).await.expect("a provider");
+        let recoverer = DemoPaymentService::create_recovery_worker_login(&mut database)
             .await
             .expect("a login for the recoverer");
         let options = ServiceOptions {
             recoverer_as: Some(recoverer),
             ..options
         };
-        let service = Service::start(&owner, &provider.url(), &options)
+        let service = DemoPaymentService::start(&owner, &provider.url(), &options)
             .await
             .expect("a service");
         let client = reqwest::Client::builder()
@@ -136,7 +140,7 @@ impl Scene {
     }
 
     pub fn desk(&self) -> ProviderControl {
-        self.provider.desk()
+        self.provider.test_control_handle()
     }
 
     /// A superuser's connection.
@@ -150,7 +154,7 @@ impl Scene {
 
     /// Runs a statement as the superuser.
     pub async fn run(&self, script: &str) {
-        sql::run(&mut self.admin().await, script)
+        sql::execute_script(&mut self.admin().await, script)
             .await
             .unwrap_or_else(|error| panic!("{script}: {error}"));
     }
@@ -215,7 +219,7 @@ impl Scene {
 
     /// A charge for the record's payment with any provider key.
     pub async fn charge_with(&self, provider_key: &str, stuck: &Stuck) {
-        let key = sql::literal(stuck.id.key.as_str());
+        let key = sql::quote_literal(stuck.id.key.as_str());
         let payment = self
             .text(&format!("SELECT id FROM payments WHERE key = {key}"))
             .await;
@@ -235,11 +239,11 @@ impl Scene {
             order: order.to_owned(),
             amount,
         };
-        self.desk().script_charge(
+        self.desk().set_mock_charge_behaviour(
             order,
-            ChargeScript {
-                answer: Answer::Lost,
-                ..ChargeScript::default()
+            MockChargeBehaviour {
+                answer: ChargeResponseDelivery::Lost,
+                ..MockChargeBehaviour::default()
             },
         );
         let reported = self
@@ -257,9 +261,9 @@ impl Scene {
 
     /// Records whose charge was made and whose answer was lost, with expired leases.
     pub async fn stuck(&self, count: usize) -> Vec<Stuck> {
-        let fate = ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        let fate = MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         };
         self.stuck_as((0..count).map(|nth| {
             (
@@ -273,9 +277,9 @@ impl Scene {
 
     /// The same, without waiting for the leases.
     pub async fn lost(&self, count: usize) -> Vec<Stuck> {
-        let fate = ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        let fate = MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         };
         self.begin((0..count).map(|nth| {
             (
@@ -290,7 +294,7 @@ impl Scene {
     /// One record per key, order and fate, all stuck with an expired lease.
     pub async fn stuck_as(
         &self,
-        cast: impl Iterator<Item = (String, String, ChargeScript)>,
+        cast: impl Iterator<Item = (String, String, MockChargeBehaviour)>,
     ) -> Vec<Stuck> {
         let records = self.begin(cast).await;
         for stuck in &records {
@@ -301,9 +305,9 @@ impl Scene {
 
     async fn begin(
         &self,
-        cast: impl Iterator<Item = (String, String, ChargeScript)>,
+        cast: impl Iterator<Item = (String, String, MockChargeBehaviour)>,
     ) -> Vec<Stuck> {
-        let cast: Vec<(Stuck, ChargeScript)> = cast
+        let cast: Vec<(Stuck, MockChargeBehaviour)> = cast
             .map(|(key, order, fate)| {
                 (
                     Stuck {
@@ -318,13 +322,14 @@ impl Scene {
         // A few at a time: a pod that is slower than its own lease sends nothing, and there is nothing to lose.
         for some in cast.chunks(6) {
             let sent = some.iter().map(|(stuck, fate)| {
-                self.desk().script_charge(&stuck.order, fate.clone());
+                self.desk()
+                    .set_mock_charge_behaviour(&stuck.order, fate.clone());
                 self.lose(stuck)
             });
             futures_util::future::join_all(sent).await;
         }
         for (stuck, fate) in &cast {
-            if fate.answer == Answer::Lost {
+            if fate.answer == ChargeResponseDelivery::Lost {
                 assert!(
                     self.desk().wait_for_charge(&stuck.order, PATIENCE).await,
                     "{stuck:?} was charged"
@@ -385,23 +390,23 @@ impl Scene {
     }
 
     /// A login of an operator.
-    pub async fn login(&mut self, name: &str) -> Login {
+    pub async fn login(&mut self, name: &str) -> DatabaseLogin {
         self.login_in(name, "unstuck_operator").await
     }
 
-    pub async fn login_in(&mut self, name: &str, group: &str) -> Login {
+    pub async fn login_in(&mut self, name: &str, group: &str) -> DatabaseLogin {
         self.database
             .create_login(name, &[group])
             .await
             .expect("a login")
     }
 
-    pub fn options(&self, login: &Login) -> PgConnectOptions {
+    pub fn options(&self, login: &DatabaseLogin) -> PgConnectOptions {
         self.database.login_options(login)
     }
 
     /// A connection with an operator's login that is not the console's.
-    pub async fn raw(&self, login: &Login) -> PgConnection {
+    pub async fn raw(&self, login: &DatabaseLogin) -> PgConnection {
         self.options(login)
             .application_name(RAW)
             .connect()
@@ -416,7 +421,7 @@ impl Scene {
 
     /// The lab's policy, and wide patience.
     pub fn patient(mut options: StoreOptions) -> StoreOptions {
-        options.policy = lab_policy();
+        options.policy = demo_policy();
         options.environment = Some(demo());
         options.connect_within = Duration::from_secs(30);
         options.poll_within = Duration::from_secs(20);
@@ -431,7 +436,7 @@ impl Scene {
     }
 
     /// A person at a console.
-    pub async fn console(&self, operator: &str, login: &Login) -> Console {
+    pub async fn console(&self, operator: &str, login: &DatabaseLogin) -> Console {
         self.console_over(operator, self.options(login)).await
     }
 
@@ -443,13 +448,14 @@ impl Scene {
     /// Payment rows of an order, as `status ref`.
     pub async fn payments(&self, order: &str) -> String {
         let query = "SELECT coalesce(string_agg(status || ' ' || coalesce(provider_ref, '-'), ', ' ORDER BY created_at, id), '') FROM payments WHERE order_id = ";
-        self.text(&format!("{query}{}", sql::literal(order))).await
+        self.text(&format!("{query}{}", sql::quote_literal(order)))
+            .await
     }
 
     /// The log of one record: `intent adopt, outcome adopt done`.
     pub async fn story(&self, id: &RecordId) -> String {
         let query = "SELECT coalesce(string_agg(concat_ws(' ', entry, action, result), ', ' ORDER BY id), '') FROM unstuck.action_log WHERE key = ";
-        self.text(&format!("{query}{}", sql::literal(id.key.as_str())))
+        self.text(&format!("{query}{}", sql::quote_literal(id.key.as_str())))
             .await
     }
 
@@ -457,7 +463,7 @@ impl Scene {
     pub async fn close(mut self) -> witness::ObservedChanges {
         self.closed = Closed::Done;
         let mut admin = self.admin().await;
-        for application in [store::options::APPLICATION, RAW] {
+        for application in [store::options::CONSOLE_APPLICATION_NAME, RAW] {
             let seen = witness::seen(&mut admin, application).await;
             assert!(
                 seen.broken.is_empty(),
@@ -479,7 +485,7 @@ impl Scene {
             "the provider was sent more than GET: {wrong:?}"
         );
         self.log.look(|_| ());
-        witness::seen(&mut admin, store::options::APPLICATION).await
+        witness::seen(&mut admin, store::options::CONSOLE_APPLICATION_NAME).await
     }
 
     /// How often the provider was asked by a console.
@@ -520,13 +526,15 @@ impl Console {
             environment: demo(),
             operator: Operator::new(operator),
             role: facts.role,
-            policy: lab_policy(),
-            terms: [(name, adapter.terms())].into_iter().collect(),
+            policy: demo_policy(),
+            terms: [(name, adapter.key_retention_and_delays())]
+                .into_iter()
+                .collect(),
         };
         let (send, answers) = mpsc::channel(16);
         let port: Arc<PgStore> = store.clone();
         let (keep, slot) = watch::channel(Some(port));
-        let provider = Account::new(account::Setup::in_memory(
+        let provider = Account::new(account::ProviderAccountSetup::in_memory(
             Arc::new(adapter),
             "demo",
             store.clone(),
@@ -548,17 +556,17 @@ impl Console {
     }
 
     /// The record, read again.
-    pub async fn read(&self, stuck: &Stuck) -> RecordFacts {
+    pub async fn read(&self, stuck: &Stuck) -> RecordWithHistory {
         self.store
-            .record_facts(&stuck.id)
+            .load_record_with_history(&stuck.id)
             .await
             .expect("a reading")
             .expect("the record")
     }
 
     /// A plan on a fresh reading.
-    pub async fn plan(&self, request: Request, stuck: &Stuck) -> Result<Plan, Refused> {
-        draw(
+    pub async fn plan(&self, request: Request, stuck: &Stuck) -> Result<Plan, StepRefusal> {
+        make_plan(
             request,
             &self.read(stuck).await,
             &self.context,
@@ -567,23 +575,23 @@ impl Console {
     }
 
     /// A plan on one reading, armed on another, by a person who types everything right.
-    pub async fn armed(&self, request: Request, stuck: &Stuck) -> Result<Armed, Refused> {
+    pub async fn armed(&self, request: Request, stuck: &Stuck) -> Result<Armed, StepRefusal> {
         let plan = self.plan(request, stuck).await?;
         self.arm(plan, stuck).await
     }
 
     /// The same where the database may not answer: the person tries again later.
     pub async fn armed_if_read(&self, request: Request, id: &RecordId) -> Option<Armed> {
-        let plan = draw(
+        let plan = make_plan(
             request,
-            &self.store.record_facts(id).await.ok()??,
+            &self.store.load_record_with_history(id).await.ok()??,
             &self.context,
             clock::now(),
         )
         .ok()?;
         let words = words(&plan);
-        plan.arm(
-            &self.store.record_facts(id).await.ok()??,
+        plan.authorise(
+            &self.store.load_record_with_history(id).await.ok()??,
             &words,
             &self.context,
             clock::now(),
@@ -592,45 +600,55 @@ impl Console {
     }
 
     /// Arms a plan on a fresh reading.
-    pub async fn arm(&self, plan: Plan, stuck: &Stuck) -> Result<Armed, Refused> {
+    pub async fn arm(&self, plan: Plan, stuck: &Stuck) -> Result<Armed, StepRefusal> {
         let words = words(&plan);
-        plan.arm(&self.read(stuck).await, &words, &self.context, clock::now())
+        plan.authorise(&self.read(stuck).await, &words, &self.context, clock::now())
     }
 
     /// A resume, asked for instead of sent.
-    pub async fn ask(&self, stuck: &Stuck) -> Result<ApprovalAction, Refused> {
+    pub async fn ask(&self, stuck: &Stuck) -> Result<ApprovalAction, StepRefusal> {
         let plan = self.plan(Request::Resume, stuck).await?;
         let words = words(&plan);
-        plan.ask(&self.read(stuck).await, &words, &self.context, clock::now())
+        plan.request_approval(&self.read(stuck).await, &words, &self.context, clock::now())
     }
 
     /// Carries an armed change out, and reads the record back.
-    pub async fn act(&mut self, armed: Armed) -> Box<Acted> {
-        self.send(Effect::Act(Run(1), Box::new(armed))).await
+    pub async fn act(&mut self, armed: Armed) -> Box<ActionResult> {
+        self.send(Effect::Act(DialogRunNumber(1), Box::new(armed)))
+            .await
     }
 
     /// Sends a step of an approval, and reads the record back.
-    pub async fn consent(&mut self, consent: ApprovalAction) -> Box<Acted> {
-        self.send(Effect::ApprovalAction(Run(1), Box::new(consent)))
-            .await
+    pub async fn consent(&mut self, consent: ApprovalAction) -> Box<ActionResult> {
+        self.send(Effect::ApprovalAction(
+            DialogRunNumber(1),
+            Box::new(consent),
+        ))
+        .await
     }
 
     /// Reads what a screen wants to read.
     pub async fn answer(&mut self, effect: Effect) -> Msg {
-        self.hands.start(effect, EvidenceStorage::Database);
+        self.hands.start_effect(effect, EvidenceStorage::Database);
         self.answers.recv().await.expect("the hands live")
     }
 
     /// Runs a task for a group of payments, and returns all of its messages.
-    pub async fn run_group(&mut self, task: GroupTask) -> Vec<GroupMsg> {
-        self.hands
-            .start(Effect::Group(Run(1), task), EvidenceStorage::Database);
+    pub async fn run_group(&mut self, task: BulkPaymentTask) -> Vec<BulkTaskResponse> {
+        self.hands.start_effect(
+            Effect::Group(DialogRunNumber(1), task),
+            EvidenceStorage::Database,
+        );
         let mut all = Vec::new();
         while matches!(
             all.last(),
-            None | Some(GroupMsg::Batch(..) | GroupMsg::LookedUp(..))
+            None | Some(
+                BulkTaskResponse::Batch(..)
+                    | BulkTaskResponse::LookedUp(..)
+                    | BulkTaskResponse::Sent(_)
+            )
         ) {
-            if let Msg::Guard(_, GuardMsg::Group(msg)) =
+            if let Msg::Guard(_, PlanDialogResponse::Group(msg)) =
                 self.answers.recv().await.expect("a message")
             {
                 all.push(msg);
@@ -639,10 +657,10 @@ impl Console {
         all
     }
 
-    async fn send(&mut self, effect: Effect) -> Box<Acted> {
-        self.hands.start(effect, EvidenceStorage::Database);
+    async fn send(&mut self, effect: Effect) -> Box<ActionResult> {
+        self.hands.start_effect(effect, EvidenceStorage::Database);
         loop {
-            if let Msg::Guard(_, GuardMsg::Acted(acted)) =
+            if let Msg::Guard(_, PlanDialogResponse::Acted(acted)) =
                 self.answers.recv().await.expect("the hands live")
             {
                 return acted;
@@ -705,7 +723,7 @@ fn words(plan: &Plan) -> OperatorInput {
     OperatorInput {
         reason: "the worker died after the provider charged".to_owned(),
         ticket: "INC-2291".to_owned(),
-        phrase: plan.phrase().shown().to_owned(),
+        phrase: plan.confirmation_phrase().display_text().to_owned(),
         ..OperatorInput::default()
     }
 }
@@ -746,16 +764,16 @@ pub async fn intended(connection: &mut PgConnection, mut order: Value) -> Value 
 }
 
 pub fn adapter_at(url: &str) -> HttpProvider {
-    let adapter = ::provider::built_in("lab").expect("the lab's adapter");
+    let adapter = ::provider::built_in_adapter("lab").expect("the lab's adapter");
     let adapter = adapter
-        .named(ProviderName::new(PROVIDER))
-        .at(url.to_owned());
+        .with_provider_name(ProviderName::new(DEMO_PROVIDER_NAME))
+        .with_base_address(url.to_owned());
     HttpProvider::open(
         adapter,
         &|_| None,
-        Limits {
+        ProviderRequestLimits {
             per_second: 500,
-            ..Limits::default()
+            ..ProviderRequestLimits::default()
         },
     )
     .expect("an adapter")

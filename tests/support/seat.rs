@@ -3,8 +3,10 @@
 use std::time::Duration;
 use std::{fs, thread};
 
-use console::texts::{LOOKED_UP, MORE_TO_TYPE, NOTHING_SENT, PHRASE_MATCHES};
-use demo::cluster::{Cluster, Login};
+use console::texts::{
+    LOOK_UP_DONE_NOTICE_PREFIX, NOTHING_SENT_NOTICE, PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT,
+};
+use demo::cluster::{Cluster, DatabaseLogin};
 use regex::Regex;
 use tempfile::TempDir;
 
@@ -25,7 +27,7 @@ pub struct Seat {
 
 impl Seat {
     /// `None` on a server that has no loopback port of ours.
-    pub fn at(cluster: &Cluster, scene: &Scene, login: &Login) -> Option<Self> {
+    pub fn at(cluster: &Cluster, scene: &Scene, login: &DatabaseLogin) -> Option<Self> {
         Self::for_login(cluster, scene, login, "kim", "demo")
     }
 
@@ -33,11 +35,11 @@ impl Seat {
     pub fn for_login(
         cluster: &Cluster,
         scene: &Scene,
-        login: &Login,
+        login: &DatabaseLogin,
         operator: &str,
         kind: &str,
     ) -> Option<Self> {
-        let (port, _) = cluster.loopback()?;
+        let (port, _) = cluster.tcp_port_and_password()?;
         let folder = tempfile::tempdir().expect("a folder");
         let config = format!(
             "[environments.demo]\nkind = \"{kind}\"\n[providers.labpay]\nfile = \"lab.toml\"\nbase_url = \"{}\"\n\
@@ -120,7 +122,7 @@ pub fn step(pty: &mut Pty, pattern: &str) {
 #[track_caller]
 pub fn finish_the_oldest(pty: &mut Pty, order: &str) {
     ask_about_the_oldest(pty, order);
-    step(pty, LOOKED_UP);
+    step(pty, LOOK_UP_DONE_NOTICE_PREFIX);
     send_the_resume(pty);
     step(pty, "ok DONE");
     pty.press(Key::Enter);
@@ -136,7 +138,7 @@ pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
     pty.press(Key::Enter);
     pty.wait_for(&format!("order {order}"));
     pty.press(Key::Char('a'));
-    step(pty, NOTHING_SENT);
+    step(pty, NOTHING_SENT_NOTICE);
     pty.press(Key::Char('l'));
 }
 
@@ -154,7 +156,7 @@ pub fn send_the_resume(pty: &mut Pty) {
     pty.press(Key::Tab);
     pty.type_text("INC-1");
     pty.press(Key::Enter);
-    step(pty, MORE_TO_TYPE);
+    step(pty, PHRASE_INCOMPLETE_HINT);
     let phrase = Regex::new(r"demo shop-eu \S+ EUR [\d.]+").expect("a pattern");
     let phrase = phrase
         .find(&pty.screen())
@@ -162,6 +164,6 @@ pub fn send_the_resume(pty: &mut Pty) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, PHRASE_MATCHES);
+    step(pty, PHRASE_MATCHES_HINT);
     pty.press(Key::Enter);
 }

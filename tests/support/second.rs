@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use console::{Acting, Model, Msg};
-use guard::approval::{ApprovalRequest, ApprovalState, Need, ResumeRequest, ResumeState};
+use console::{Model, Msg, WriteMode};
+use guard::approval::{ApprovalNeed, ApprovalRequest, ApprovalState, ResumeRequest, ResumeState};
 use guard::plan::Command;
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordFacts;
-use guard::server::ServerFacts;
+use guard::record_facts::RecordWithHistory;
+use guard::server::DatabaseServerInfo;
 use payments::ids::{ApprovalId, EvidenceId, Operator, PlanHash, RecordId, ResumeId};
 use payments::policy::ApprovalLimits;
 use payments::time::{Instant, Now, Seconds};
@@ -32,7 +32,10 @@ pub fn sits_down(console: &mut Console, name: &str) {
     console.model = Model::new(setup);
     console.model.world.histories = histories;
     console.model.world.size = size;
-    console.send(Msg::Connected(Box::new(ServerFacts { role, ..facts() })));
+    console.send(Msg::Connected(Box::new(DatabaseServerInfo {
+        role,
+        ..facts()
+    })));
     console.poll_now();
 }
 
@@ -42,10 +45,10 @@ pub fn strict(console: &mut Console) {
 }
 
 /// Records and a time: what a new console finds.
-type World = (BTreeMap<RecordId, RecordFacts>, Now);
+type World = (BTreeMap<RecordId, RecordWithHistory>, Now);
 
 fn at((records, now): &World, look: &str) -> Console {
-    let mut console = Console::with(incident(), look, Acting::On);
+    let mut console = Console::with(incident(), look, WriteMode::On);
     strict(&mut console);
     console.records = records.clone();
     console.now = *now;
@@ -120,7 +123,7 @@ pub fn hostile_request(look: &str) -> Console {
             plan.hash = PlanHash::new(evil);
             plan.wording.will_not = evil.to_owned();
             plan.wording.relies_on = vec![evil.to_owned(); 3];
-            plan.need = Need::Yes(evil.to_owned());
+            plan.need = ApprovalNeed::Yes(evil.to_owned());
             plan.promises.push(PlanLine::AskProvider {
                 provider: evil.to_owned(),
             });
@@ -182,7 +185,7 @@ pub const REASON: &str = "look-up shows it captured once";
 pub const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
 /// Takes a consent that is done into the record it is about.
-pub fn consented(record_facts: &mut RecordFacts, order: &Command, login: &str, at: Instant) {
+pub fn consented(record_facts: &mut RecordWithHistory, order: &Command, login: &str, at: Instant) {
     match (order.action, order.request) {
         ("ask", _) => {
             let number = record_facts
@@ -226,7 +229,7 @@ pub fn consented(record_facts: &mut RecordFacts, order: &Command, login: &str, a
 }
 
 /// What time alone does to requests.
-pub fn aged(record_facts: &mut RecordFacts, at: Instant) {
+pub fn aged(record_facts: &mut RecordWithHistory, at: Instant) {
     for one in &mut record_facts.approvals {
         if one.state == ApprovalState::Waiting && at > one.expires_at {
             one.state = ApprovalState::Expired;
@@ -238,14 +241,14 @@ pub fn aged(record_facts: &mut RecordFacts, at: Instant) {
 }
 
 /// What was approved is handed back to the service's recoverer.
-pub fn requested_retry(record_facts: &RecordFacts, at: Instant) -> ResumeRequest {
+pub fn requested_retry(record_facts: &RecordWithHistory, at: Instant) -> ResumeRequest {
     let record = &record_facts.detail.record;
     let asked = record_facts
         .approvals
         .first()
         .expect("a request for approval");
     ResumeRequest {
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
         number: ResumeId(
             record_facts
@@ -273,7 +276,7 @@ pub fn requested_retry(record_facts: &RecordFacts, at: Instant) -> ResumeRequest
 }
 
 fn request_of(
-    record_facts: &RecordFacts,
+    record_facts: &RecordWithHistory,
     order: &Command,
     login: &str,
     number: ApprovalId,

@@ -2,15 +2,15 @@
 
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::money::Money;
-use payments::settlement::{Break, BreakKind, Reconciliation, Report};
+use payments::settlement::{Break, BreakKind, LoadedSettlementReport, Reconciliation};
 
 use super::scenario::{ago, stuck_records};
 
 /// Two reports that agree with our books, whatever breaks are put beside them.
 pub fn matching() -> Reconciliation {
     let of = |minor| [Money::new(minor, "EUR")].into_iter().collect();
-    let report =
-        |hash: &str, name: &str, provider: &str, lines: u64, matched: u64, hours: u64| Report {
+    let report = |hash: &str, name: &str, provider: &str, lines: u64, matched: u64, hours: u64| {
+        LoadedSettlementReport {
             hash: hash.repeat(64),
             name: name.into(),
             provider: ProviderName::new(provider),
@@ -22,7 +22,8 @@ pub fn matching() -> Reconciliation {
             ours: of(120_644_022),
             theirs: of(120_632_734),
             stated: None,
-        };
+        }
+    };
     let mut first = report(
         "a",
         "settlement-2026-11-29.csv",

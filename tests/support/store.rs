@@ -1,10 +1,10 @@
 //! A database with the service's tables, and a store over it: what the tests of the store stand on.
 
-use demo::cluster::{Cluster, LabDatabase, ServerSource};
+use demo::cluster::{Cluster, PostgresServerSource, TemporaryDatabase};
 use demo::sql;
 use mapping::library;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::policy::{Policy, RulePolicy};
+use payments::policy::{Policy, RuleParameters};
 use payments::time::Seconds;
 use sqlx::{ConnectOptions as _, Connection, PgConnection};
 use store::install;
@@ -26,9 +26,9 @@ pub enum Tables {
 
 impl Tables {
     /// Where the database that others are copied from is kept.
-    fn template(self) -> &'static OnceCell<LabDatabase> {
-        static INSTALLED: OnceCell<LabDatabase> = OnceCell::const_new();
-        static PLAIN: OnceCell<LabDatabase> = OnceCell::const_new();
+    fn template(self) -> &'static OnceCell<TemporaryDatabase> {
+        static INSTALLED: OnceCell<TemporaryDatabase> = OnceCell::const_new();
+        static PLAIN: OnceCell<TemporaryDatabase> = OnceCell::const_new();
         match self {
             Self::Installed => &INSTALLED,
             Self::Plain => &PLAIN,
@@ -36,14 +36,16 @@ impl Tables {
     }
 
     /// Creates the tables, and schema `unstuck` where it is wanted.
-    async fn create(self, database: &LabDatabase) {
-        let schema = library::text("reference/schema.sql").expect("a schema");
+    async fn create(self, database: &TemporaryDatabase) {
+        let schema = library::sql_file_text("reference/schema.sql").expect("a schema");
         let mut admin = PgConnection::connect_with(&database.admin_options())
             .await
             .expect("a connection");
-        sql::run(&mut admin, schema).await.expect("the tables");
+        sql::execute_script(&mut admin, schema)
+            .await
+            .expect("the tables");
         // PostgreSQL 14 grants this by default, and the console reports it as an excess privilege.
-        sql::run(&mut admin, "REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+        sql::execute_script(&mut admin, "REVOKE CREATE ON SCHEMA public FROM PUBLIC")
             .await
             .expect("the default privileges of PostgreSQL 15");
         admin.close().await.expect("a goodbye");
@@ -54,19 +56,19 @@ impl Tables {
 }
 
 /// Installs schema `unstuck` beside the reference tables.
-pub async fn install_unstuck(database: &LabDatabase) {
-    let script = install::script_of(&mapping::built_in::schema());
+pub async fn install_unstuck(database: &TemporaryDatabase) {
+    let script = install::install_script_for_schema(&mapping::built_in::reference_schema());
     let owner = StoreOptions::new(database.admin_options());
-    install::apply(&owner, &script, &demo())
+    install::execute_install_script(&owner, &script, &demo())
         .await
         .expect("the installation");
 }
 
 /// A database of this test's own, a superuser's connection to it, and how the console logs in.
 pub struct Ground {
-    pub database: LabDatabase,
+    pub database: TemporaryDatabase,
     pub admin: PgConnection,
-    pub login: demo::cluster::Login,
+    pub login: demo::cluster::DatabaseLogin,
     _log: LogGuard,
 }
 
@@ -86,13 +88,13 @@ impl Ground {
     }
 
     pub async fn on_cluster(cluster: &Cluster, tables: Tables) -> Self {
-        let prepare = async |database: &LabDatabase| tables.create(database).await;
+        let prepare = async |database: &TemporaryDatabase| tables.create(database).await;
         let mut database = prepared(cluster, tables.template(), "a store test", prepare).await;
         let mut admin = PgConnection::connect_with(&database.admin_options())
             .await
             .expect("a connection");
         // Not in the template: its times hang on now().
-        sql::run(&mut admin, include_str!("../fixtures/clean.sql"))
+        sql::execute_script(&mut admin, include_str!("../fixtures/clean.sql"))
             .await
             .expect("the fixture");
         let groups: &[&str] = if tables == Tables::Installed {
@@ -107,9 +109,11 @@ impl Ground {
         if tables != Tables::Installed {
             let grant = format!(
                 "GRANT SELECT ON ALL TABLES IN SCHEMA public TO {}",
-                sql::ident(&login.name)
+                sql::quote_identifier(&login.name)
             );
-            sql::run(&mut admin, &grant).await.expect("the grant");
+            sql::execute_script(&mut admin, &grant)
+                .await
+                .expect("the grant");
         }
         witness::install(&mut admin).await;
         Self {
@@ -127,14 +131,14 @@ impl Ground {
 
     /// Runs a statement as the superuser.
     pub async fn run(&mut self, script: &str) {
-        sql::run(&mut self.admin, script)
+        sql::execute_script(&mut self.admin, script)
             .await
             .unwrap_or_else(|error| panic!("{script}: {error}"));
     }
 
     /// Shows new connections the extension and the setting that Citus is known by. No table is distributed by it.
     pub async fn pose_as_citus(&mut self) {
-        let name = sql::ident(self.database.name());
+        let name = sql::quote_identifier(self.database.name());
         self.run("INSERT INTO pg_extension VALUES (4000000000, 'citus', 10, 11, false, '12.1-1')")
             .await;
         self.run(
@@ -200,7 +204,7 @@ impl Ground {
     }
 
     /// Another login in the same hands.
-    pub async fn in_psql_as(&self, login: &demo::cluster::Login) -> PgConnection {
+    pub async fn in_psql_as(&self, login: &demo::cluster::DatabaseLogin) -> PgConnection {
         let options = self.database.login_options(login).application_name("psql");
         PgConnection::connect_with(&options)
             .await
@@ -220,7 +224,7 @@ pub fn demo() -> Environment {
 pub fn policy() -> Policy {
     Policy {
         stuck_after: Seconds(300),
-        rules: RulePolicy {
+        rules: RuleParameters {
             retention_s: Some(86_400),
             retry_window_s: Some(600),
             provider_timeout_s: Some(10),
@@ -234,7 +238,10 @@ pub fn policy() -> Policy {
 
 /// Whether server time-outs fire on this cluster; says so when they do not, so that a skip is seen.
 pub async fn server_timers(test: &str) -> bool {
-    let bundled = matches!(shared().await.source(), ServerSource::Bundled { .. });
+    let bundled = matches!(
+        shared().await.server_source(),
+        PostgresServerSource::Bundled { .. }
+    );
     if bundled {
         println!("{test}: skipped, the bundled server has no server time-outs");
     }

@@ -8,7 +8,7 @@ mod write;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use ::provider::{HttpProvider, Limits};
+use ::provider::{HttpProvider, ProviderRequestLimits};
 use engine::clock;
 use payments::ids::ProviderName;
 use serde_json::{Value, json};
@@ -88,16 +88,18 @@ impl Stripe {
 
     /// The same, with lines of `[providers.NAME]`.
     pub fn configured(&self, name: &str, settings: &str) -> HttpProvider {
-        let mut adapter = ::provider::built_in("stripe")
+        let mut adapter = ::provider::built_in_adapter("stripe")
             .unwrap()
-            .named(ProviderName::new(name));
-        adapter.configure(&mut ::provider::declared::Reading::new(settings).top());
+            .with_provider_name(ProviderName::new(name));
+        adapter.apply_provider_settings(
+            &mut ::provider::declared::TomlReader::new(settings).root_table(),
+        );
         let variable = |name: &str| (name == "UNSTUCK_STRIPE_KEY").then(|| "rk_test_1".to_owned());
-        let limits = Limits {
+        let limits = ProviderRequestLimits {
             per_second: 500,
-            ..Limits::default()
+            ..ProviderRequestLimits::default()
         };
-        HttpProvider::open(adapter.at(self.url()), &variable, limits).unwrap()
+        HttpProvider::open(adapter.with_base_address(self.url()), &variable, limits).unwrap()
     }
 
     pub fn set_fault(&self, fault: Option<Fault>) {

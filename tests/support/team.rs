@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use demo::incident::{self, StuckRecord};
-use demo::world::{World, WorldOptions};
+use demo::incident::{self, IncidentAffectedPayment};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use payments::money::{Money, Totals};
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Row as _};
 use tempfile::TempDir;
@@ -63,8 +63,12 @@ impl Team {
         }
     }
 
-    pub async fn for_world(world: &World) -> Self {
-        Self::new(&world.provider_url(), &[("demo", world.console_url())]).await
+    pub async fn for_world(world: &DemoEnvironment) -> Self {
+        Self::new(
+            &world.provider_url(),
+            &[("demo", world.operator_database_url())],
+        )
+        .await
     }
 
     pub fn at_home(&self, launch: Launch) -> Launch {
@@ -95,19 +99,21 @@ impl Team {
 }
 
 /// A world in which an incident begins, with no traffic beside it.
-pub async fn world(incident: &str, seed: u64) -> World {
-    let options = WorldOptions {
+pub async fn world(incident: &str, seed: u64) -> DemoEnvironment {
+    let options = DemoEnvironmentOptions {
         seed,
-        ..WorldOptions::quiet(Some(incident::find(incident).unwrap()))
+        ..DemoEnvironmentOptions::without_traffic(Some(
+            incident::find_incident_by_name(incident).unwrap(),
+        ))
     };
-    Box::pin(World::start_in(shared().await, options))
+    Box::pin(DemoEnvironment::start_on_cluster(shared().await, options))
         .await
         .unwrap()
 }
 
 /// The first column of what a statement answers the owner, as text.
-pub async fn ask(world: &World, sql: &str) -> Vec<String> {
-    let mut owner = world.admin_options().connect().await.unwrap();
+pub async fn ask(world: &DemoEnvironment, sql: &str) -> Vec<String> {
+    let mut owner = world.admin_connect_options().connect().await.unwrap();
     let rows = sqlx::raw_sql(AssertSqlSafe(sql))
         .fetch_all(&mut owner)
         .await
@@ -121,7 +127,7 @@ pub async fn ask(world: &World, sql: &str) -> Vec<String> {
 }
 
 /// `EUR 12.00 + JPY 300`.
-pub fn money<'r>(records: impl IntoIterator<Item = &'r StuckRecord>) -> String {
+pub fn money<'r>(records: impl IntoIterator<Item = &'r IncidentAffectedPayment>) -> String {
     let each = records
         .into_iter()
         .map(|record| Money::new(record.amount, record.currency));

@@ -2,8 +2,8 @@
 
 use nix::unistd::{Uid, User};
 
-/// The account's name, when the system knows it.
-pub fn name() -> Option<String> {
+/// Returns the name of this process's operating system account, if the system knows it.
+pub fn current_os_user_name() -> Option<String> {
     User::from_uid(Uid::current())
         .ok()
         .flatten()

@@ -8,31 +8,31 @@ use mapping::built_in;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::PasswordCommand;
 
-/// Reads every environment. `providers` and `schemas` are the names that it may refer to.
-pub fn read(
+/// Reads every `[environments.NAME]` section. `providers` and `schemas` are the names that an environment may refer to.
+pub fn read_environments(
     file: &Path,
     section: Section<'_>,
     providers: &[&str],
     schemas: &[&str],
 ) -> Vec<EnvironmentConfig> {
     section
-        .named_sections()
+        .into_named_subtables()
         .into_iter()
         .filter_map(|(name, section)| {
-            if !is_a_name(name.get_ref()) {
-                section.wrong(
+            if !is_valid_environment_name(name.get_ref()) {
+                section.report_error(
                     &name.span(),
                     "an environment's name must have 1 to 32 lower-case letters, digits or \
                      dashes, because operators type it to confirm an action",
                 );
             }
-            one(file, name.into_inner(), section, providers, schemas)
+            read_environment(file, name.into_inner(), section, providers, schemas)
         })
         .collect()
 }
 
 /// Whether `name` is a valid name for an environment. Operators type it in the confirmation phrase.
-pub fn is_a_name(name: &str) -> bool {
+pub fn is_valid_environment_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= 32
         && name
@@ -40,31 +40,37 @@ pub fn is_a_name(name: &str) -> bool {
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
-fn one(
+fn read_environment(
     file: &Path,
     name: String,
     mut section: Section<'_>,
     providers: &[&str],
     schemas: &[&str],
 ) -> Option<EnvironmentConfig> {
-    section.require("kind");
-    let kind = section.parsed("kind", |word| match word {
+    section.require_key("kind");
+    let kind = section.parse_string("kind", |word| match word {
         "production" => Ok(EnvironmentKind::Production),
         "staging" => Ok(EnvironmentKind::Staging),
         "development" => Ok(EnvironmentKind::Development),
         "demo" => Ok(EnvironmentKind::Demo),
         _ => Err("must be one of: production, staging, development, demo".to_owned()),
     });
-    let database_url_variable = section.parsed("database_url_env", secrets::variable);
-    section.refuse(
+    let database_url_variable =
+        section.parse_string("database_url_env", secrets::parse_env_var_name);
+    section.reject_key(
         "database_url",
         "the database address may contain a password, so it must not be in this file. \
              Put it into an environment variable, and name that variable in \
              `database_url_env`",
     );
-    let password_command = section.parsed("password_command", PasswordCommand::new);
+    let password_command = section.parse_string("password_command", PasswordCommand::new);
     let known = |name: &str| {
-        let known = [built_in::NAME, built_in::RECORDS].contains(&name) || schemas.contains(&name);
+        let known = [
+            built_in::REFERENCE_MAPPING_NAME,
+            built_in::IDEMPOTENCY_ONLY_MAPPING_NAME,
+        ]
+        .contains(&name)
+            || schemas.contains(&name);
         if known {
             Ok(name.to_owned())
         } else {
@@ -76,19 +82,19 @@ fn one(
     };
     // `profile` is the former name of `schema`.
     let schema = section
-        .parsed("schema", known)
-        .or(section.parsed("profile", known));
-    let pooling = section.parsed("pooling", |word| match word {
+        .parse_string("schema", known)
+        .or(section.parse_string("profile", known));
+    let pooling = section.parse_string("pooling", |word| match word {
         "session" => Ok(Pooling::Session),
         "transaction" => Ok(Pooling::Transaction),
         _ => Err("must be one of: session, transaction".to_owned()),
     });
-    let mode = section.parsed("mode", policy::mode);
-    let listed = section.texts("providers");
+    let mode = section.parse_string("mode", policy::parse_live_or_test_mode);
+    let listed = section.read_string_list("providers");
     if let Some(listed) = &listed {
         for name in listed.get_ref() {
             if !providers.contains(&name.as_str()) {
-                section.wrong(
+                section.report_error(
                     &listed.span(),
                     format!(
                         "there is no section [providers.{name}]. Add the section, or correct the \
@@ -98,8 +104,8 @@ fn one(
             }
         }
     }
-    let responses = responses::read(file, &mut section);
-    section.close();
+    let responses = responses::read_responses_config(file, &mut section);
+    section.report_unknown_keys();
     Some(EnvironmentConfig {
         environment: Environment {
             name,

@@ -18,11 +18,11 @@ mod team;
 use std::path::{Path, PathBuf};
 
 use console::ui::theme::Theme;
-use console::world::team::Team;
-use declared::{Alias, Mistake, Reading, Section};
+use console::world::team::TeamSettings;
+use declared::{KeyAlias, Section, TomlFileError, TomlReader};
 use mapping::Mapping;
 use mapping::own_rules::RuleSettings;
-use monitor::alarm::Normals;
+use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::evidence::Mode;
@@ -31,10 +31,12 @@ use payments::time::Seconds;
 use pgconnect::PasswordCommand;
 use provider::Adapter;
 
-use engine::responses::ResponsesConfig;
+use engine::responses::ResponseCountsConfig;
 
-pub use environments::is_a_name as is_environment_name;
-pub use source::{ConfigInputs, LARGEST_FILE, find, load, text_of};
+pub use environments::is_valid_environment_name as is_environment_name;
+pub use source::{
+    ConfigSearchLocations, MAX_FILE_BYTES, find_config_file, load_config, read_file_with_limits,
+};
 
 /// The parsed configuration.
 #[derive(Debug, Clone, Default)]
@@ -46,45 +48,46 @@ pub struct Config {
     /// The environments, by name.
     pub environments: Vec<EnvironmentConfig>,
     pub policy: Policy,
-    /// The team's own rules, and those that are switched off.
+    /// The team's custom rules, and the rules that are switched off.
     pub rules: RuleSettings,
-    /// The alarm threshold of each signal.
-    pub normals: Normals,
-    /// The mappings of the team's own schemas.
+    /// The alarm threshold of each monitored signal, such as the number of stuck payments.
+    pub normals: AlarmThresholds,
+    /// The table mappings that describe the team's own database schemas.
     pub schemas: Vec<Mapping>,
     /// The providers, under the names the payment service uses.
     pub providers: Vec<Adapter>,
-    /// The time between two polls.
+    /// The time between two polls of the database.
     pub poll: Option<Seconds>,
     pub theme: Option<String>,
     /// The name and text of each file in the folder `themes` beside the configuration.
     pub themes: Vec<(String, String)>,
-    pub team: Team,
+    pub team: TeamSettings,
     /// The command that prints recent deploys and other changes.
     pub changes: Option<String>,
-    /// The source of the rates of 409 and 422, unless an environment has its own.
-    pub responses: Option<ResponsesConfig>,
+    /// The source of the counts of HTTP 409 and 422 responses, unless an environment has its own.
+    pub responses: Option<ResponseCountsConfig>,
 }
 
 /// One environment as configured.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EnvironmentConfig {
-    /// Its name and kind.
+    /// The environment's name and kind.
     pub environment: Environment,
     /// The variable that holds the database address. The default is `UNSTUCK_DATABASE_URL`.
     pub database_url_variable: Option<String>,
-    /// A command that prints the password. It runs before every connection.
+    /// A command that prints the database password. It runs before every connection.
     pub password_command: Option<PasswordCommand>,
-    /// The name of its mapping. Without it the only mapping is used, or else the demo's tables.
+    /// The name of the environment's table mapping. If it is not set, the only mapping is used, or else the demo's
+    /// tables.
     pub schema: Option<String>,
-    /// The pooling mode, for a pooler that is not detected.
+    /// The connection pooling mode, for a pooler that is not detected automatically.
     pub pooling: Pooling,
-    /// The mode that charges must have here. The default is the policy's.
+    /// The mode, live or test, that charges must have in this environment. The default is the policy's mode.
     pub mode: Option<Mode>,
     /// The providers of this environment. The default is all of them.
     pub providers: Option<Vec<String>>,
-    /// Replaces the top-level `[responses]` as a whole.
-    pub responses: Option<ResponsesConfig>,
+    /// The environment's own source of HTTP response counts, which replaces the top-level `[responses]` as a whole.
+    pub responses: Option<ResponseCountsConfig>,
 }
 
 /// The connection pooling between the console and the server.
@@ -97,11 +100,11 @@ pub enum Pooling {
     Transaction,
 }
 
-/// A mistake and the file that contains it.
+/// A configuration error and the file that contains it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Located {
+pub struct ConfigMistakeInFile {
     pub file: PathBuf,
-    pub mistake: Mistake,
+    pub mistake: TomlFileError,
 }
 
 /// The configuration could not be loaded. Every message says what to do.
@@ -118,22 +121,22 @@ pub enum ConfigError {
     Unreadable(PathBuf, String),
     #[error("{0}: line {1} is not UTF-8 text. Save the file as UTF-8")]
     NotText(PathBuf, usize),
-    /// The file is larger than any configuration.
+    /// The file exceeds the size limit for a configuration.
     #[error(
         "{0}: the file is larger than 256 KiB, the limit for a configuration. Check that it is \
      the right file"
     )]
     TooLarge(PathBuf),
     /// The file has invalid entries.
-    #[error("{}", listed(.0))]
-    Wrong(Vec<Located>),
+    #[error("{}", format_config_mistakes(.0))]
+    Wrong(Vec<ConfigMistakeInFile>),
 }
 
-fn listed(mistakes: &[Located]) -> String {
+fn format_config_mistakes(mistakes: &[ConfigMistakeInFile]) -> String {
     let lines: Vec<String> = mistakes
         .iter()
         .map(|located| {
-            let Mistake { line, what } = &located.mistake;
+            let TomlFileError { line, what } = &located.mistake;
             format!("{}:{line}: {what}", located.file.display())
         })
         .collect();
@@ -148,21 +151,21 @@ fn listed(mistakes: &[Located]) -> String {
 }
 
 /// Parses a configuration. `read_file` reads the adapter and rule files that it names.
-pub fn read(
+pub fn parse_config(
     file: &Path,
     text: &str,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
 ) -> Result<Config, ConfigError> {
-    let reading = Reading::new(text);
+    let reading = TomlReader::new(text);
     let mut others = Vec::new();
-    let mut config = whole(
+    let mut config = read_top_level_keys(
         file,
-        reading.top(),
-        beside(file, "themes")?,
+        reading.root_table(),
+        read_sibling_toml_files(file, "themes")?,
         read_file,
         &mut others,
     );
-    for (code, text) in beside(file, "replies")? {
+    for (code, text) in read_sibling_toml_files(file, "replies")? {
         let unreadable =
             |why| ConfigError::Unreadable(file.with_file_name(format!("replies/{code}.toml")), why);
         config
@@ -171,11 +174,11 @@ pub fn read(
             .add(&code, &text)
             .map_err(unreadable)?;
     }
-    secrets::look_for(text, &reading);
-    let mut mistakes: Vec<Located> = reading
-        .mistakes()
+    secrets::report_secrets_in_text(text, &reading);
+    let mut mistakes: Vec<ConfigMistakeInFile> = reading
+        .into_errors()
         .into_iter()
-        .map(|mistake| Located {
+        .map(|mistake| ConfigMistakeInFile {
             file: file.to_owned(),
             mistake,
         })
@@ -190,7 +193,10 @@ pub fn read(
 
 /// Returns the name, without its extension, and the text of each TOML file in a folder beside the
 /// configuration.
-fn beside(file: &Path, folder: &str) -> Result<Vec<(String, String)>, ConfigError> {
+fn read_sibling_toml_files(
+    file: &Path,
+    folder: &str,
+) -> Result<Vec<(String, String)>, ConfigError> {
     let found = std::fs::read_dir(file.with_file_name(folder))
         .into_iter()
         .flatten()
@@ -205,31 +211,31 @@ fn beside(file: &Path, folder: &str) -> Result<Vec<(String, String)>, ConfigErro
         named.filter(|(name, _)| !name.starts_with('.')).collect();
     named
         .into_iter()
-        .map(|(name, path)| Ok((name, source::text_of(&path)?)))
+        .map(|(name, path)| Ok((name, source::read_file_with_limits(&path)?)))
         .collect()
 }
 
-fn whole(
+fn read_top_level_keys(
     file: &Path,
     mut top: Section<'_>,
     themes: Vec<(String, String)>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
-    others: &mut Vec<Located>,
+    others: &mut Vec<ConfigMistakeInFile>,
 ) -> Config {
-    let default = top.text("environment");
-    let theme = top.parsed("theme", |name| {
-        Theme::with_own(name, &themes)
+    let default = top.read_string("environment");
+    let theme = top.parse_string("theme", |name| {
+        Theme::load_with_custom_files(name, &themes)
             .map(|_| name.to_owned())
             .map_err(|why| why.to_string())
     });
-    let team = team::read(&mut top);
-    let changes = top.section("changes").and_then(|mut section| {
-        let command = section.required("command");
-        section.close();
+    let team = team::read_team_customisations(&mut top);
+    let changes = top.read_subtable("changes").and_then(|mut section| {
+        let command = section.read_required_string("command");
+        section.report_unknown_keys();
         command.map(toml::Spanned::into_inner)
     });
-    let responses = responses::read(file, &mut top);
-    let poll = top.parsed("poll", |text| {
+    let responses = responses::read_responses_config(file, &mut top);
+    let poll = top.parse_string("poll", |text| {
         let length = declared::parse_duration(text)?;
         if (1..=3_600).contains(&length.0) {
             Ok(length)
@@ -242,43 +248,49 @@ fn whole(
         }
     });
     let policy = top
-        .section("policy")
-        .map_or_else(Policy::default, policy::read);
-    let normals = top.section("normal").map_or_else(Normals::new, normals);
-    let providers = top.section("providers").map_or_else(Vec::new, |section| {
-        providers::read(file, section, read_file, others)
-    });
+        .read_subtable("policy")
+        .map_or_else(Policy::default, policy::read_policy);
+    let normals = top
+        .read_subtable("normal")
+        .map_or_else(AlarmThresholds::new, read_alarm_thresholds);
+    let providers = top
+        .read_subtable("providers")
+        .map_or_else(Vec::new, |section| {
+            providers::read_providers(file, section, read_file, others)
+        });
     let rules = top
-        .section("rules")
-        .map(|section| rules::read(file, section, read_file, others))
+        .read_subtable("rules")
+        .map(|section| rules::read_rule_settings(file, section, read_file, others))
         .unwrap_or_default();
     let known: Vec<&str> = providers.iter().map(|known| known.name.as_str()).collect();
     let file_name = file.file_name().unwrap_or_default().to_string_lossy();
     let schemas = top
-        .section("schemas")
-        .map_or_else(Vec::new, |section| mapping::file::read(&file_name, section));
+        .read_subtable("schemas")
+        .map_or_else(Vec::new, |section| {
+            mapping::file::parse_mappings(&file_name, section)
+        });
     let described: Vec<&str> = schemas.iter().map(|schema| schema.name.as_str()).collect();
     let environments = top
-        .section("environments")
+        .read_subtable("environments")
         .map_or_else(Vec::new, |section| {
-            environments::read(file, section, &known, &described)
+            environments::read_environments(file, section, &known, &described)
         });
     if let Some(name) = &default
         && !environments
             .iter()
             .any(|known| known.environment.name == *name.get_ref())
     {
-        top.wrong(
+        top.report_error(
             &name.span(),
             "`environment` must be the name of one of the [environments.NAME] sections",
         );
     }
-    top.refuse(
+    top.reject_key(
         "queries",
         "a folder of query files is named with --queries DIR, not in this file. To describe \
          your tables instead, run `unstuck init`",
     );
-    top.close();
+    top.report_unknown_keys();
     Config {
         file: Some(file.to_owned()),
         default_environment: default.map(toml::Spanned::into_inner),
@@ -300,19 +312,22 @@ fn whole(
     }
 }
 
-/// Reads `[normal]`, which has an alarm threshold for each signal.
-fn normals(mut section: Section<'_>) -> Normals {
-    const ALIASES: [Alias; 2] = [aliases::ESCALATED, aliases::ANSWERS];
-    let mut normals = Normals::new();
+/// Reads `[normal]`, which has an alarm threshold for each monitored signal, such as the number of stuck payments.
+fn read_alarm_thresholds(mut section: Section<'_>) -> AlarmThresholds {
+    const THRESHOLD_KEY_ALIASES: [KeyAlias; 2] = [
+        aliases::ESCALATED_KEY_ALIAS,
+        aliases::RESPONSE_RATE_KEY_ALIAS,
+    ];
+    let mut normals = AlarmThresholds::new();
     let mut words = Signal::ALL.map(Signal::as_str).to_vec();
     words.extend(["409", "422", "503", "answers"]);
-    for alias in ALIASES {
-        section.name_in_use(alias);
+    for alias in THRESHOLD_KEY_ALIASES {
+        section.resolve_key_alias(alias);
         words.push(alias.alias);
     }
-    for (key, number) in section.rest_numbers() {
+    for (key, number) in section.read_remaining_numbers() {
         if words.contains(&key.get_ref().as_str()) {
-            let signal = aliases::original(key.get_ref(), &ALIASES);
+            let signal = aliases::original_key_name(key.get_ref(), &THRESHOLD_KEY_ALIASES);
             normals.insert(signal.to_owned(), number);
         } else {
             let what = format!(
@@ -320,7 +335,7 @@ fn normals(mut section: Section<'_>) -> Normals {
                 key.get_ref(),
                 words.join(", ")
             );
-            section.wrong(&key.span(), what);
+            section.report_error(&key.span(), what);
         }
     }
     normals

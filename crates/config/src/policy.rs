@@ -7,25 +7,25 @@ use declared::Section;
 use payments::evidence::Mode;
 use payments::live::ChargeFilter;
 use payments::money::Money;
-use payments::policy::{ApprovalLimits, Policy, RulePolicy, TicketPattern};
+use payments::policy::{ApprovalLimits, Policy, RuleParameters, TicketPattern};
 use payments::time::Seconds;
 use toml::de::DeValue;
 
 use super::aliases;
 
-/// Reads the section. A key that is not set keeps its default.
-pub fn read(mut section: Section<'_>) -> Policy {
+/// Reads `[policy]`. A key that is not set keeps its default.
+pub fn read_policy(mut section: Section<'_>) -> Policy {
     let default = Policy::default();
-    let plan_life_key = section.name_in_use(aliases::PLAN_LIFE);
-    let freshness_key = section.name_in_use(aliases::EVIDENCE_FRESHNESS);
-    let skew_key = section.name_in_use(aliases::SKEW);
-    let reason_min_key = section.name_in_use(aliases::REASON_MIN);
+    let plan_life_key = section.resolve_key_alias(aliases::PLAN_EXPIRY_KEY_ALIAS);
+    let freshness_key = section.resolve_key_alias(aliases::LOOKUP_MAX_AGE_KEY_ALIAS);
+    let skew_key = section.resolve_key_alias(aliases::CLOCK_SKEW_KEY_ALIAS);
+    let reason_min_key = section.resolve_key_alias(aliases::REASON_MIN_LENGTH_KEY_ALIAS);
     let mut length = |key: &'static str, default: Seconds, allowed: Range<u64>, why: &str| {
-        let Some(found) = section.duration(key) else {
+        let Some(found) = section.read_duration(key) else {
             return default;
         };
         if !allowed.contains(&found.get_ref().0) {
-            section.wrong(&found.span(), format!("`policy.{key}` {why}"));
+            section.report_error(&found.span(), format!("`policy.{key}` {why}"));
         }
         *found.get_ref()
     };
@@ -80,40 +80,43 @@ pub fn read(mut section: Section<'_>) -> Policy {
     );
     let compare_filter = ChargeFilter {
         only: section
-            .section("compare_only")
-            .map(patterns)
+            .read_subtable("compare_only")
+            .map(read_charge_filter_patterns)
             .unwrap_or_default(),
         except: section
-            .section("compare_except")
-            .map(patterns)
+            .read_subtable("compare_except")
+            .map(read_charge_filter_patterns)
             .unwrap_or_default(),
     };
     let last_send_after = section
-        .duration("last_send_after")
+        .read_duration("last_send_after")
         .map(toml::Spanned::into_inner);
     if not_found_gap > not_found_gap_max {
         let what = "`policy.not_found_gap` must not be longer than `policy.not_found_gap_max`, or two \
          look-ups could never prove that a charge does not exist";
-        section.wrong(&section.place(), what);
+        section.report_error(&section.source_span(), what);
     }
-    let mode = section.parsed("mode", mode).map(toml::Spanned::into_inner);
-    let unique_orders = section.typed("unique_orders", "true or false", DeValue::as_bool);
-    let ticket_pattern = section.parsed("ticket_pattern", |text| {
+    let mode = section
+        .parse_string("mode", parse_live_or_test_mode)
+        .map(toml::Spanned::into_inner);
+    let unique_orders =
+        section.read_typed_value("unique_orders", "true or false", DeValue::as_bool);
+    let ticket_pattern = section.parse_string("ticket_pattern", |text| {
         TicketPattern::parse(text).map_err(|_| "is not a valid regular expression".to_owned())
     });
-    let reason_min = section.number(reason_min_key).and_then(|found| {
+    let reason_min = section.read_number(reason_min_key).and_then(|found| {
         let number = usize::try_from(*found.get_ref()).ok().filter(|n| *n <= 500);
         if number.is_none() {
-            section.wrong(
+            section.report_error(
                 &found.span(),
                 format!("`policy.{reason_min_key}` must be at most 500"),
             );
         }
         number
     });
-    let approval_limits = section.section("approval").map(approval);
-    let rules = section.section("rules").map(rules);
-    section.close();
+    let approval_limits = section.read_subtable("approval").map(read_approval_limits);
+    let rules = section.read_subtable("rules").map(read_rule_time_limits);
+    section.report_unknown_keys();
     Policy {
         stuck_after,
         plan_life,
@@ -138,7 +141,7 @@ pub fn read(mut section: Section<'_>) -> Policy {
 
 /// Reads `compare_only` or `compare_except`, which have a string or a list of strings for each
 /// field of a charge.
-fn patterns(mut section: Section<'_>) -> BTreeMap<String, Vec<String>> {
+fn read_charge_filter_patterns(mut section: Section<'_>) -> BTreeMap<String, Vec<String>> {
     let text = |value: &DeValue<'_>| value.as_str().map(str::to_owned);
     let texts = |value: &DeValue<'_>| match value.as_array() {
         Some(list) if !list.is_empty() => list.iter().map(|one| text(one.get_ref())).collect(),
@@ -146,14 +149,14 @@ fn patterns(mut section: Section<'_>) -> BTreeMap<String, Vec<String>> {
     };
     let kind = "a string or a list of strings. Put the field's name in quotes, as in \
          \"metadata.app\" = \"shop\"";
-    let found = section.rest(kind, texts).into_iter();
+    let found = section.read_remaining_values(kind, texts).into_iter();
     found
         .map(|(field, texts)| (field.into_inner(), texts))
         .collect()
 }
 
 /// Parses `live` or `test`.
-pub fn mode(word: &str) -> Result<Mode, String> {
+pub fn parse_live_or_test_mode(word: &str) -> Result<Mode, String> {
     match word {
         "live" => Ok(Mode::Live),
         "test" => Ok(Mode::Test),
@@ -163,21 +166,21 @@ pub fn mode(word: &str) -> Result<Mode, String> {
 
 /// Reads `[policy.approval]`: for each currency, the amount in minor units from which an approver
 /// is needed.
-fn approval(mut section: Section<'_>) -> ApprovalLimits {
+fn read_approval_limits(mut section: Section<'_>) -> ApprovalLimits {
     let mut limits = ApprovalLimits::default();
-    for (key, number) in section.rest_numbers() {
+    for (key, number) in section.read_remaining_numbers() {
         let code = key.get_ref().as_str();
         let is_code = code.len() == 3 && code.bytes().all(|letter| letter.is_ascii_uppercase());
         match i64::try_from(number) {
             Ok(minor) if is_code => limits.set(Money::new(minor, code)),
-            Ok(_) => section.wrong(
+            Ok(_) => section.report_error(
                 &key.span(),
                 format!(
                     "`{code}` in [policy.approval] is not a currency code. Write three capital \
                  letters, such as EUR"
                 ),
             ),
-            Err(_) => section.wrong(
+            Err(_) => section.report_error(
                 &key.span(),
                 format!("`policy.approval.{code}` is too large for an amount in minor units"),
             ),
@@ -186,10 +189,10 @@ fn approval(mut section: Section<'_>) -> ApprovalLimits {
     limits
 }
 
-/// Reads `[policy.rules]`, the facts about the service that the rules depend on.
-fn rules(mut section: Section<'_>) -> RulePolicy {
-    let mut length = |key: &'static str| section.duration(key).map(|found| found.get_ref().0);
-    let rules = RulePolicy {
+/// Reads `[policy.rules]`: the payment service's timeouts and other time limits, which the rules depend on.
+fn read_rule_time_limits(mut section: Section<'_>) -> RuleParameters {
+    let mut length = |key: &'static str| section.read_duration(key).map(|found| found.get_ref().0);
+    let rules = RuleParameters {
         retention_s: length("retention"),
         retry_window_s: length("retry_window"),
         provider_timeout_s: length("provider_timeout"),
@@ -197,6 +200,6 @@ fn rules(mut section: Section<'_>) -> RulePolicy {
         saga_limit_s: length("saga_limit"),
         grace_s: length("grace"),
     };
-    section.close();
+    section.report_unknown_keys();
     rules
 }

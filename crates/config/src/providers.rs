@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use super::{ConfigError, Located, aliases, secrets};
-use declared::{Placed, Section};
+use super::{ConfigError, ConfigMistakeInFile, aliases, secrets};
+use declared::{Section, WithSourceSpan};
 use payments::ids::ProviderName;
-use provider::{Adapter, Filter, Guarantee};
+use provider::{Adapter, FilterGuarantee, OptionalLookUpFilter};
 
 /// Well-known providers for which there can be no adapter.
-const CANNOT_BE_ASKED: &[&str] = &["adyen", "braintree"];
+const PROVIDERS_WITHOUT_STATUS_API: &[&str] = &["adyen", "braintree"];
 
-/// A provider's section. It has no adapter if it has mistakes.
-pub struct Named {
+/// A parsed `[providers.NAME]` section. It has no adapter if the section has mistakes.
+pub struct ProviderSection {
     /// The provider's name as the payment service stores it.
     pub name: String,
     pub adapter: Option<Adapter>,
@@ -19,67 +19,70 @@ pub struct Named {
 
 /// Reads every provider. Mistakes in adapter files are added to `others`, with their own file and
 /// line.
-pub fn read(
+pub fn read_providers(
     config: &Path,
     section: Section<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
-    others: &mut Vec<Located>,
-) -> Vec<Named> {
+    others: &mut Vec<ConfigMistakeInFile>,
+) -> Vec<ProviderSection> {
     section
-        .named_sections()
+        .into_named_subtables()
         .into_iter()
-        .map(|(name, section)| Named {
-            adapter: one(config, &name, section, read_file, others),
+        .map(|(name, section)| ProviderSection {
+            adapter: read_provider(config, &name, section, read_file, others),
             name: name.into_inner(),
         })
         .collect()
 }
 
-fn one(
+fn read_provider(
     config: &Path,
-    name: &Placed<String>,
+    name: &WithSourceSpan<String>,
     mut section: Section<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
-    others: &mut Vec<Located>,
+    others: &mut Vec<ConfigMistakeInFile>,
 ) -> Option<Adapter> {
-    let overrides = section.identity();
-    let built_in = section.text("adapter");
-    let file = section.text("file");
-    let base_url = section.parsed("base_url", |text| {
+    let overrides = section.canonical_text();
+    let built_in = section.read_string("adapter");
+    let file = section.read_string("file");
+    let base_url = section.parse_string("base_url", |text| {
         provider::check_address(text).map(|_| text.to_owned())
     });
-    let variable = section.parsed("secret_env", secrets::variable);
-    let user_variable = section.parsed("user_env", secrets::variable);
-    let key_retention = section.duration("key_retention");
-    let settle_key = section.name_in_use(aliases::SETTLE);
-    let settle = section.duration(settle_key);
+    let variable = section.parse_string("secret_env", secrets::parse_env_var_name);
+    let user_variable = section.parse_string("user_env", secrets::parse_env_var_name);
+    let key_retention = section.read_duration("key_retention");
+    let settle_key = section.resolve_key_alias(aliases::VISIBILITY_DELAY_KEY_ALIAS);
+    let settle = section.read_duration(settle_key);
     let mut adapter = match (built_in, file) {
         (Some(_), Some(file)) => {
-            section.wrong(&file.span(), "give either `adapter` or `file`, not both");
+            section.report_error(&file.span(), "give either `adapter` or `file`, not both");
             None
         }
-        (None, Some(file)) => from_file(config, &file, &section, read_file, others),
-        (Some(word), None) => named(&word, &section),
-        (None, None) => named(name, &section),
+        (None, Some(file)) => read_adapter_file(config, &file, &section, read_file, others),
+        (Some(word), None) => find_built_in_adapter(&word, &section),
+        (None, None) => find_built_in_adapter(name, &section),
     };
-    declare_look_ups(&mut section, adapter.as_mut());
+    apply_lookup_consistency_settings(&mut section, adapter.as_mut());
     if let (Some(variable), Some(adapter)) = (user_variable, adapter.as_mut())
-        && let Err(error) = adapter.user_from(variable.get_ref())
+        && let Err(error) = adapter.set_user_variable(variable.get_ref())
     {
-        section.wrong(&variable.span(), format!("`user_env`: {error}"));
+        section.report_error(&variable.span(), format!("`user_env`: {error}"));
     }
     // Without an adapter, the generic one is used so that mistakes in these keys are still found.
-    if let Some(adapter) = adapter.as_mut().or(provider::built_in("generic").as_mut()) {
-        adapter.configure(&mut section);
+    if let Some(adapter) = adapter
+        .as_mut()
+        .or(provider::built_in_adapter("generic").as_mut())
+    {
+        adapter.apply_provider_settings(&mut section);
     }
-    section.close();
-    let mut adapter = adapter?.named(ProviderName::new(name.get_ref()));
+    section.report_unknown_keys();
+    let mut adapter = adapter?.with_provider_name(ProviderName::new(name.get_ref()));
     adapter.definition.push(overrides);
     if let Some(base_url) = base_url {
-        adapter = adapter.at(base_url.into_inner());
+        adapter = adapter.with_base_address(base_url.into_inner());
     }
     if let Some(variable) = variable {
-        adapter = adapter.secret_from(variable.into_inner());
+        adapter = adapter.with_secret_variable(variable.into_inner());
     }
     if let Some(retention) = key_retention {
         adapter.terms.key_retention = Some(retention.into_inner());
@@ -91,35 +94,38 @@ fn one(
 }
 
 /// Reads `lookup_by_key` and `lookup_by_order`, and applies them to the adapter if there is one.
-fn declare_look_ups(section: &mut Section<'_>, mut adapter: Option<&mut Adapter>) {
+fn apply_lookup_consistency_settings(section: &mut Section<'_>, mut adapter: Option<&mut Adapter>) {
     for (key, filter) in [
-        ("lookup_by_key", Filter::Key),
-        ("lookup_by_order", Filter::Order),
+        ("lookup_by_key", OptionalLookUpFilter::Key),
+        ("lookup_by_order", OptionalLookUpFilter::Order),
     ] {
-        let guarantee = section.parsed(key, |word| {
-            word.parse::<Guarantee>()
+        let guarantee = section.parse_string(key, |word| {
+            word.parse::<FilterGuarantee>()
                 .map_err(|_| "must be one of: strong, search, off".to_owned())
         });
         if let (Some(guarantee), Some(adapter)) = (guarantee, adapter.as_deref_mut())
-            && let Err(error) = adapter.declare(filter, *guarantee.get_ref())
+            && let Err(error) = adapter.apply_filter_guarantee(filter, *guarantee.get_ref())
         {
-            section.wrong(&guarantee.span(), format!("`{key}`: {error}"));
+            section.report_error(&guarantee.span(), format!("`{key}`: {error}"));
         }
     }
 }
 
-fn named(word: &Placed<String>, section: &Section<'_>) -> Option<Adapter> {
-    let adapter = provider::built_in(word.get_ref());
-    if CANNOT_BE_ASKED.contains(&word.get_ref().to_lowercase().as_str()) {
-        section.wrong(
+fn find_built_in_adapter(word: &WithSourceSpan<String>, section: &Section<'_>) -> Option<Adapter> {
+    let adapter = provider::built_in_adapter(word.get_ref());
+    if PROVIDERS_WITHOUT_STATUS_API.contains(&word.get_ref().to_lowercase().as_str()) {
+        section.report_error(
             &word.span(),
             "there is no built-in adapter for this provider, because it has no usable status call. \
              Remove the section: docs/providers.md explains how its events and settlement reports \
              are used instead",
         );
     } else if adapter.is_none() {
-        let known: Vec<&str> = provider::BUILT_IN.iter().map(|(name, _)| *name).collect();
-        section.wrong(
+        let known: Vec<&str> = provider::BUILT_IN_ADAPTERS
+            .iter()
+            .map(|(name, _)| *name)
+            .collect();
+        section.report_error(
             &word.span(),
             format!(
                 "there is no built-in adapter with this name. To use your own adapter, name \
@@ -132,12 +138,12 @@ fn named(word: &Placed<String>, section: &Section<'_>) -> Option<Adapter> {
 }
 
 /// Reads an adapter file. A relative path starts in the configuration's folder.
-fn from_file(
+fn read_adapter_file(
     config: &Path,
-    file: &Placed<String>,
+    file: &WithSourceSpan<String>,
     section: &Section<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
-    others: &mut Vec<Located>,
+    others: &mut Vec<ConfigMistakeInFile>,
 ) -> Option<Adapter> {
     let path = config
         .parent()
@@ -146,14 +152,14 @@ fn from_file(
     let text = match read_file(&path) {
         Ok(text) => text,
         Err(error) => {
-            section.wrong(&file.span(), error.to_string());
+            section.report_error(&file.span(), error.to_string());
             return None;
         }
     };
     match provider::read_adapter(&text) {
         Ok(adapter) => Some(adapter),
         Err(mistakes) => {
-            others.extend(mistakes.into_iter().map(|mistake| Located {
+            others.extend(mistakes.into_iter().map(|mistake| ConfigMistakeInFile {
                 file: path.clone(),
                 mistake,
             }));

@@ -3,51 +3,57 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use declared::{Mistake, Section};
-use mapping::own_rules::{OwnRule, RuleMistake, RuleSettings, SwitchedOff, built_in_ids};
+use declared::{Section, TomlFileError};
+use mapping::own_rules::{
+    CustomRule, DisabledRule, RuleFileError, RuleSettings, built_in_rule_ids,
+};
 use toml::Spanned;
 
-use super::{ConfigError, Located};
+use super::{ConfigError, ConfigMistakeInFile};
 
-/// Reads the section and every rule file. Mistakes in those files are added to `in_files`.
-pub fn read(
+/// Reads `[rules]` and every rule file. Mistakes in the rule files are added to `in_files`.
+pub fn read_rule_settings(
     config_file: &Path,
     mut section: Section<'_>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
-    in_files: &mut Vec<Located>,
+    in_files: &mut Vec<ConfigMistakeInFile>,
 ) -> RuleSettings {
     let mistakes_before = in_files.len();
     let mut own = Vec::new();
-    if let Some(folder) = section.text("folder") {
+    if let Some(folder) = section.read_string("folder") {
         let path = config_file.with_file_name(folder.get_ref());
-        let names = sql_files(&path).unwrap_or_else(|error| {
+        let names = list_sql_files(&path).unwrap_or_else(|error| {
             let message = format!(
                 "`rules.folder`: {} cannot be read ({}). Name a folder, relative to this file",
                 path.display(),
                 error.kind()
             );
-            section.wrong(&folder.span(), message);
+            section.report_error(&folder.span(), message);
             Vec::new()
         });
         for name in names {
             let file = path.join(&name);
             let shown = Path::new(folder.get_ref()).join(&name);
-            match read_file(&file).map(|text| parse_rule(&shown, &text, &own)) {
+            match read_file(&file).map(|text| parse_custom_rule_file(&shown, &text, &own)) {
                 Ok(Ok(rule)) => own.push(rule),
                 Ok(Err(mistakes)) => {
-                    in_files.extend(mistakes.into_iter().map(|mistake| locate(&file, mistake)));
+                    in_files.extend(
+                        mistakes
+                            .into_iter()
+                            .map(|mistake| attach_file_to_mistake(&file, mistake)),
+                    );
                 }
-                Err(error) => section.wrong(&folder.span(), error.to_string()),
+                Err(error) => section.report_error(&folder.span(), error.to_string()),
             }
         }
     }
-    let off = section.texts("off");
+    let off = section.read_string_list("off");
     // The id of a file with a mistake is not known, so the list can be checked only when all files were read.
     let off = off
         .filter(|_| in_files.len() == mistakes_before)
-        .map(|ids| switched_off(config_file, &section, &ids, &own))
+        .map(|ids| read_switched_off_rules(config_file, &section, &ids, &own))
         .unwrap_or_default();
-    section.close();
+    section.report_unknown_keys();
     RuleSettings {
         own,
         off,
@@ -56,7 +62,7 @@ pub fn read(
 }
 
 /// The names of a folder's SQL files, sorted. Hidden files, such as an editor's, are left out.
-fn sql_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
+fn list_sql_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut names = Vec::new();
     for entry in std::fs::read_dir(folder)? {
         let name = PathBuf::from(entry?.file_name());
@@ -71,11 +77,15 @@ fn sql_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(names)
 }
 
-fn parse_rule(file: &Path, text: &str, earlier: &[OwnRule]) -> Result<OwnRule, Vec<RuleMistake>> {
-    let own = OwnRule::parse(&file.to_string_lossy(), text)?;
+fn parse_custom_rule_file(
+    file: &Path,
+    text: &str,
+    earlier: &[CustomRule],
+) -> Result<CustomRule, Vec<RuleFileError>> {
+    let own = CustomRule::parse(&file.to_string_lossy(), text)?;
     match earlier.iter().find(|other| other.rule.id == own.rule.id) {
         None => Ok(own),
-        Some(other) => Err(vec![RuleMistake {
+        Some(other) => Err(vec![RuleFileError {
             line: own.id_line,
             message: format!(
                 "{} is already the id of {}. Give each rule its own id",
@@ -85,37 +95,37 @@ fn parse_rule(file: &Path, text: &str, earlier: &[OwnRule]) -> Result<OwnRule, V
     }
 }
 
-fn locate(file: &Path, mistake: RuleMistake) -> Located {
-    Located {
+fn attach_file_to_mistake(file: &Path, mistake: RuleFileError) -> ConfigMistakeInFile {
+    ConfigMistakeInFile {
         file: file.to_owned(),
-        mistake: Mistake {
+        mistake: TomlFileError {
             line: mistake.line,
             what: mistake.message,
         },
     }
 }
 
-fn switched_off(
+fn read_switched_off_rules(
     config_file: &Path,
     section: &Section<'_>,
     ids: &Spanned<Vec<String>>,
-    own: &[OwnRule],
-) -> Vec<SwitchedOff> {
-    let mut known = built_in_ids();
+    own: &[CustomRule],
+) -> Vec<DisabledRule> {
+    let mut known = built_in_rule_ids();
     known.extend(own.iter().map(|own| own.rule.id.clone()));
     for id in ids.get_ref().iter().filter(|id| !known.contains(id)) {
         let message = format!(
             "`rules.off`: {id} is not a rule that can be switched off. Choose from {}",
             known.join(", ")
         );
-        section.wrong(&ids.span(), message);
+        section.report_error(&ids.span(), message);
     }
     let reason = format!(
         "listed under `off` in [rules], {}:{}",
         config_file.file_name().unwrap_or_default().display(),
-        section.line_of(&ids.span())
+        section.line_number(&ids.span())
     );
-    let switch_off = |id: &String| SwitchedOff {
+    let switch_off = |id: &String| DisabledRule {
         id: id.clone(),
         reason: reason.clone(),
     };

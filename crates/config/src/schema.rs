@@ -11,24 +11,24 @@ mod policy;
 mod responses;
 mod roles;
 
-use ::mapping::Kind;
-use declared::Alias;
+use ::mapping::ColumnRoleKind;
+use declared::KeyAlias;
 use payments::time::Seconds;
 use serde_json::Value;
 
 /// A kind of TOML file that users write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Document {
+pub enum TomlFileKind {
     Configuration,
     Adapter,
 }
 
-impl Document {
+impl TomlFileKind {
     /// Returns the keys at the top of the file.
-    pub fn keys(self) -> Vec<Key> {
+    pub fn keys(self) -> Vec<TomlKeySpec> {
         match self {
-            Self::Configuration => configuration::keys(),
-            Self::Adapter => adapter::keys(),
+            Self::Configuration => configuration::top_level_keys(),
+            Self::Adapter => adapter::adapter_file_keys(),
         }
     }
 
@@ -38,36 +38,36 @@ impl Document {
             Self::Configuration => "unstuck.toml",
             Self::Adapter => "An adapter file of unstuck",
         };
-        format!("{:#}\n", json::document(title, &self.keys()))
+        format!("{:#}\n", json::root_schema(title, &self.keys()))
     }
 }
 
-/// One key of a table.
+/// The description of one key of a TOML table: its name, type, default and meaning.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Key {
+pub struct TomlKeySpec {
     pub name: &'static str,
     pub alias: Option<&'static str>,
-    pub shape: Shape,
-    pub fallback: Fallback,
-    /// Complete sentences, with names in backticks.
+    pub shape: ValueType,
+    pub fallback: KeyDefault,
+    /// The description of the key, in complete sentences, with names in backticks.
     pub description: &'static str,
 }
 
 /// The behaviour when a key is left out.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fallback {
-    /// The setting or feature is absent.
+pub enum KeyDefault {
+    /// Without the key, the setting or feature is absent.
     None,
     /// Leaving the key out is a mistake.
     Required,
     Value(Value),
-    /// A default that is not a fixed value, in a few words.
+    /// The default is not a fixed value, and this text describes it in a few words.
     Described(&'static str),
 }
 
 /// The type of a key's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Shape {
+pub enum ValueType {
     Text,
     Texts,
     TextOrTexts,
@@ -82,77 +82,82 @@ pub enum Shape {
     Pointers,
     /// A string, a number, a boolean, or a list of them.
     Scalars,
-    /// The source of a role in a mapping.
-    Role(Kind),
+    /// The column or SQL expression that supplies a role, such as the amount, in a table mapping.
+    Role(ColumnRoleKind),
     /// Column names with the values to write.
     Row,
-    /// One row or a list of rows.
+    /// One set of column values to write, or a list of such sets.
     Rows,
     /// A table with exactly these keys.
-    Table(Vec<Key>),
+    Table(Vec<TomlKeySpec>),
     /// A list of tables, written as `[[name]]`.
-    Tables(Vec<Key>),
+    Tables(Vec<TomlKeySpec>),
     /// One table, or a list of them.
-    OneOrMore(Vec<Key>),
-    /// A table of roles. With `from = "@payments"`, no role is required.
-    Relation(Vec<Key>),
-    /// A step of `[finish]`. Besides these keys, it takes the name of a mapped table.
-    Step(Vec<Key>),
-    /// A table whose keys the user chooses. The text stands for such a key in the manual.
-    Map(&'static str, Box<Shape>),
+    OneOrMore(Vec<TomlKeySpec>),
+    /// A TOML table that maps the roles of one relation to columns. With `from = "@payments"`, no role is required.
+    Relation(Vec<TomlKeySpec>),
+    /// The writes of one step in `[finish]`, such as `adopt` or `fail`. Besides these keys, it takes the name of a
+    /// mapped table.
+    Step(Vec<TomlKeySpec>),
+    /// A table whose keys the user chooses. The string is the placeholder for such a key in the manual.
+    Map(&'static str, Box<ValueType>),
 }
 
-impl Shape {
-    fn map(placeholder: &'static str, values: Self) -> Self {
+impl ValueType {
+    fn map_with_user_keys(placeholder: &'static str, values: Self) -> Self {
         Self::Map(placeholder, Box::new(values))
     }
 
-    fn choice(words: &[&'static str]) -> Self {
+    fn string_enum(words: &[&'static str]) -> Self {
         Self::Choice(words.to_vec())
     }
 }
 
 /// Describes an optional key without a default.
-fn key(name: &'static str, shape: Shape, description: &'static str) -> Key {
-    Key {
+fn describe_key(name: &'static str, shape: ValueType, description: &'static str) -> TomlKeySpec {
+    TomlKeySpec {
         name,
         alias: None,
         shape,
-        fallback: Fallback::None,
+        fallback: KeyDefault::None,
         description,
     }
 }
 
 /// Describes an optional key that has an alias.
-fn aliased(names: Alias, shape: Shape, description: &'static str) -> Key {
-    Key {
+fn describe_aliased_key(
+    names: KeyAlias,
+    shape: ValueType,
+    description: &'static str,
+) -> TomlKeySpec {
+    TomlKeySpec {
         alias: Some(names.alias),
-        ..key(names.key, shape, description)
+        ..describe_key(names.key, shape, description)
     }
 }
 
-impl Key {
+impl TomlKeySpec {
     fn required(self) -> Self {
-        self.with(Fallback::Required)
+        self.with_default_kind(KeyDefault::Required)
     }
 
-    fn default(self, value: impl Into<Value>) -> Self {
-        self.with(Fallback::Value(value.into()))
+    fn with_default(self, value: impl Into<Value>) -> Self {
+        self.with_default_kind(KeyDefault::Value(value.into()))
     }
 
-    fn default_duration(self, Seconds(seconds): Seconds) -> Self {
-        self.default(match seconds {
+    fn with_default_duration(self, Seconds(seconds): Seconds) -> Self {
+        self.with_default(match seconds {
             1.. if seconds % 3_600 == 0 => format!("{}h", seconds / 3_600),
             1.. if seconds % 60 == 0 => format!("{}m", seconds / 60),
             _ => format!("{seconds}s"),
         })
     }
 
-    fn default_is(self, words: &'static str) -> Self {
-        self.with(Fallback::Described(words))
+    fn with_default_description(self, words: &'static str) -> Self {
+        self.with_default_kind(KeyDefault::Described(words))
     }
 
-    fn with(self, fallback: Fallback) -> Self {
+    fn with_default_kind(self, fallback: KeyDefault) -> Self {
         Self { fallback, ..self }
     }
 }

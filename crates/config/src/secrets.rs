@@ -1,13 +1,13 @@
 //! Finds secrets that were written into the configuration. Messages never repeat them.
 
-use declared::Reading;
+use declared::TomlReader;
 
 /// Parses the name of an environment variable. An address or a key in its place is refused without
 /// being repeated.
-pub fn variable(text: &str) -> Result<String, String> {
+pub fn parse_env_var_name(text: &str) -> Result<String, String> {
     let starts = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
     let rest = text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if starts && rest && !is_key(text) {
+    if starts && rest && !looks_like_secret_key(text) {
         Ok(text.to_owned())
     } else {
         Err(
@@ -18,22 +18,22 @@ pub fn variable(text: &str) -> Result<String, String> {
     }
 }
 
-/// Searches the whole text, including comments, because a commented-out password is still in the
-/// file.
-pub fn look_for(text: &str, reading: &Reading<'_>) {
+/// Reports passwords and secret keys in the configuration. It searches comments too, because a commented-out password
+/// is still in the file.
+pub fn report_secrets_in_text(text: &str, reading: &TomlReader<'_>) {
     let mut start: usize = 0;
     for line in text.split_inclusive('\n') {
         let place = start..start;
-        if has_password(line) {
-            reading.wrong(
+        if has_url_with_password(line) {
+            reading.report_error(
                 &place,
                 "this line contains an address with a password. Move the address into an \
                  environment variable, and change the password",
             );
         }
         let mut words = line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        if words.any(is_key) {
-            reading.wrong(
+        if words.any(looks_like_secret_key) {
+            reading.report_error(
                 &place,
                 "this line contains a provider's secret key. Move the key into an \
                  environment variable, and rotate it at the provider",
@@ -44,7 +44,7 @@ pub fn look_for(text: &str, reading: &Reading<'_>) {
 }
 
 /// Whether the line contains `scheme://user:password@host`.
-fn has_password(line: &str) -> bool {
+fn has_url_with_password(line: &str) -> bool {
     line.split("://").skip(1).any(|after| {
         let authority = after
             .split(['/', '"', '\'', ' ', '?', '#'])
@@ -57,8 +57,9 @@ fn has_password(line: &str) -> bool {
     })
 }
 
-/// Whether a word looks like a secret key. A bare prefix does not, because adapters list prefixes.
-fn is_key(word: &str) -> bool {
+/// Whether a word looks like a provider's secret API key. A bare prefix such as `sk_live_` does not, because adapters
+/// list prefixes.
+fn looks_like_secret_key(word: &str) -> bool {
     ["sk_live_", "sk_test_", "rk_live_", "rk_test_"]
         .iter()
         .any(|begin| word.strip_prefix(begin).is_some_and(|rest| rest.len() >= 4))
@@ -69,10 +70,10 @@ mod tests {
     use super::*;
 
     fn found(text: &str) -> Vec<usize> {
-        let reading = Reading::new(text);
-        look_for(text, &reading);
+        let reading = TomlReader::new(text);
+        report_secrets_in_text(text, &reading);
         reading
-            .mistakes()
+            .into_errors()
             .iter()
             .map(|mistake| mistake.line)
             .collect()
@@ -88,7 +89,7 @@ mod tests {
 
     #[test]
     fn a_variable_is_a_name() {
-        assert!(variable("UNSTUCK_PROD_URL").is_ok());
+        assert!(parse_env_var_name("UNSTUCK_PROD_URL").is_ok());
         for bad in [
             "postgres://me:hunter2@db/x",
             "",
@@ -97,7 +98,7 @@ mod tests {
             "$X",
             "sk_live_abcd1234",
         ] {
-            let why = variable(bad).unwrap_err();
+            let why = parse_env_var_name(bad).unwrap_err();
             assert!(
                 !why.contains("hunter2") && !why.contains("abcd1234"),
                 "{why}"

@@ -11,40 +11,40 @@ use secrecy::SecretString;
 use crate::account;
 use crate::{Config, EnvironmentConfig, Pooling};
 use console::ui::theme::ThemeError;
-use console::ui::{Look, Theme};
-use console::world::Acting;
-use console::world::team::Team;
-use engine::responses::ResponsesConfig;
+use console::ui::{Appearance, Theme};
+use console::world::WriteMode;
+use console::world::team::TeamSettings;
+use engine::responses::ResponseCountsConfig;
 use mapping::own_rules::RuleSettings;
 use mapping::{Mapping, built_in};
-use monitor::alarm::Normals;
+use monitor::alarm::AlarmThresholds;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
 use payments::ids::ProviderName;
 use payments::policy::{Context, Policy};
 use payments::text::glyphs::Charset;
 use payments::time::Seconds;
-use pgconnect::{Address, AddressError, Variable};
+use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use provider::Adapter;
 
 /// The default variable for the database address.
-pub const DATABASE_URL: &str = "UNSTUCK_DATABASE_URL";
+pub const DATABASE_URL_VARIABLE: &str = "UNSTUCK_DATABASE_URL";
 
 /// The variable that overrides the operating system's user name as the operator's name.
-pub const OPERATOR: &str = "UNSTUCK_OPERATOR";
+pub const OPERATOR_VARIABLE: &str = "UNSTUCK_OPERATOR";
 
 /// The default poll interval.
-pub const POLL: Seconds = Seconds(2);
+pub const DEFAULT_POLL_INTERVAL: Seconds = Seconds(2);
 
 /// The command-line options that take precedence over the configuration.
 #[derive(Debug, Clone, Default)]
-pub struct Overrides {
+pub struct CommandLineOverrides {
     /// The name of one environment, a list such as `eu,us`, or `all`.
     pub environment: Option<String>,
     pub act: bool,
     pub ascii: bool,
     pub theme: Option<String>,
-    /// Seconds between two polls.
+    /// The number of seconds between two polls of the database.
     pub poll: Option<u64>,
 }
 
@@ -53,36 +53,36 @@ pub struct Overrides {
 pub struct Settings {
     /// The path of the configuration file, for messages.
     pub file: Option<PathBuf>,
-    /// `None` if the configuration names no environment.
+    /// The selected environment, or `None` if the configuration names none.
     pub environment: Option<Environment>,
     /// The name of the variable that holds the database address.
     pub database_variable: String,
     /// The database address, or why there is none.
-    pub database: Result<Address, SettingsError>,
-    /// The team's own schema, when the configuration describes it.
+    pub database: Result<PgConnectionSettings, SettingsError>,
+    /// The table mapping for the team's own database schema, if the configuration has one.
     pub mapping: Option<Mapping>,
-    /// The team's own rules, and those that are switched off.
+    /// The team's custom rules, and the rules that are switched off.
     pub rules: RuleSettings,
     /// The kind of connection pooling in front of the server.
     pub pooling: Pooling,
-    /// The team's limits and thresholds, with this environment's mode.
+    /// The team's limits and thresholds, with this environment's charge mode (live or test).
     pub policy: Policy,
-    pub normals: Normals,
+    pub normals: AlarmThresholds,
     /// The providers that this environment uses.
     pub providers: Vec<Adapter>,
-    /// Time between two polls.
+    /// The time between two polls of the database.
     pub poll: Seconds,
-    /// Whether changes may be planned.
-    pub acting: Acting,
-    pub look: Look,
+    /// Whether the operator may plan changes to payments.
+    pub acting: WriteMode,
+    pub look: Appearance,
     /// The name of the person who runs the command.
     pub operator: Operator,
-    pub team: Team,
+    pub team: TeamSettings,
     /// The command that prints recent changes, such as deployments.
     pub changes: Option<String>,
-    /// The log or Prometheus query that the rates of 409 and 422 come from.
-    pub responses: Option<ResponsesConfig>,
-    /// The environments of the same kind, including this one.
+    /// The access log or Prometheus query that supplies the counts of HTTP 409 and 422 responses.
+    pub responses: Option<ResponseCountsConfig>,
+    /// The environments of the same kind, such as production, including this one.
     siblings: Vec<EnvironmentConfig>,
 }
 
@@ -115,19 +115,19 @@ pub enum SettingsError {
     )]
     NoDatabase(String),
     #[error("the database address in {0} cannot be used: {1}")]
-    BadAddress(String, AddressError),
+    BadAddress(String, ConnectionStringError),
 }
 
 impl Settings {
     /// The environment's name.
-    pub fn name(&self) -> &str {
+    pub fn environment_name(&self) -> &str {
         self.environment
             .as_ref()
             .map_or("unnamed", |place| &place.name)
     }
 
     /// Returns the names of the environments whose databases may hold this provider's charges.
-    pub fn sharing(&self, provider: &ProviderName) -> Vec<String> {
+    pub fn environments_sharing_provider(&self, provider: &ProviderName) -> Vec<String> {
         let uses = |place: &&EnvironmentConfig| {
             place
                 .providers
@@ -141,17 +141,17 @@ impl Settings {
             .map(|place| place.environment.name.clone())
             .collect();
         if names.is_empty() {
-            vec![self.name().to_owned()]
+            vec![self.environment_name().to_owned()]
         } else {
             names
         }
     }
 
     /// Returns the settings of each environment that `-e` names: one, `eu,us`, or `all`.
-    pub fn resolve_all(
-        overrides: &Overrides,
+    pub fn resolve_selected_environments(
+        overrides: &CommandLineOverrides,
         config: &Config,
-        variable: Variable<'_>,
+        variable: EnvVarReader<'_>,
     ) -> Result<Vec<Self>, SettingsError> {
         let known: Vec<&str> = config
             .environments
@@ -166,7 +166,7 @@ impl Settings {
         let mut all: Vec<Self> = Vec::new();
         for name in names {
             let one = Self::resolve(
-                &Overrides {
+                &CommandLineOverrides {
                     environment: Some(name.to_owned()),
                     ..overrides.clone()
                 },
@@ -179,7 +179,7 @@ impl Settings {
             match all
                 .iter()
                 .find(|other| address(other) == address(&one))
-                .map(Self::name)
+                .map(Self::environment_name)
             {
                 Some(other) if other == name => {}
                 Some(other) => {
@@ -195,15 +195,15 @@ impl Settings {
         Ok(all)
     }
 
-    /// Returns the operator, environment and policy for the guard. An unnamed environment is
+    /// Returns the operator, environment and policy that the guard checks actions against. An unnamed environment is
     /// treated as production.
-    pub fn context(&self) -> Context {
+    pub fn safety_check_context(&self) -> Context {
         let is_alone = self
             .providers
             .iter()
-            .all(|adapter| self.sharing(&adapter.name).len() == 1);
+            .all(|adapter| self.environments_sharing_provider(&adapter.name).len() == 1);
         let unnamed = || Environment {
-            name: self.name().to_owned(),
+            name: self.environment_name().to_owned(),
             kind: EnvironmentKind::Production,
         };
         Context {
@@ -224,19 +224,19 @@ impl Settings {
 
     /// Combines the command line with the configuration. `variable` reads environment variables.
     pub fn resolve(
-        overrides: &Overrides,
+        overrides: &CommandLineOverrides,
         config: Config,
-        variable: Variable<'_>,
+        variable: EnvVarReader<'_>,
     ) -> Result<Self, SettingsError> {
-        let place = environment(overrides, &config)?.cloned();
-        let look = look(overrides, Some(&config), variable)?;
+        let place = select_environment(overrides, &config)?.cloned();
+        let look = resolve_theme_and_charset(overrides, Some(&config), variable)?;
         let mut siblings = config.environments;
         siblings.retain(|other| {
             place
                 .as_ref()
                 .is_some_and(|place| place.environment.kind == other.environment.kind)
         });
-        let (database_variable, database) = database(place.as_ref(), variable);
+        let (database_variable, database) = resolve_database_address(place.as_ref(), variable);
         let mut policy = config.policy;
         let mut providers = config.providers;
         if let Some(place) = &place {
@@ -246,11 +246,11 @@ impl Settings {
                     .retain(|provider| listed.iter().any(|name| name == provider.name.as_str()));
             }
         }
-        let mut mapping = mapping(place.as_ref(), config.schemas);
+        let mut mapping = select_table_mapping(place.as_ref(), config.schemas);
         if let (Some(mapping), [only]) = (&mut mapping, providers.as_slice()) {
-            mapping.set_provider(only.name.as_str());
+            mapping.set_default_provider(only.name.as_str());
         }
-        let kept_for = mapping.as_ref().and_then(Mapping::records_kept_for);
+        let kept_for = mapping.as_ref().and_then(Mapping::record_retention);
         policy.rules.retention_s = policy.rules.retention_s.or(kept_for.map(|kept| kept.0));
         Ok(Self {
             file: config.file,
@@ -270,14 +270,18 @@ impl Settings {
             policy,
             normals: config.normals,
             providers,
-            poll: overrides.poll.map(Seconds).or(config.poll).unwrap_or(POLL),
+            poll: overrides
+                .poll
+                .map(Seconds)
+                .or(config.poll)
+                .unwrap_or(DEFAULT_POLL_INTERVAL),
             acting: if overrides.act {
-                Acting::On
+                WriteMode::On
             } else {
-                Acting::Off
+                WriteMode::Off
             },
             look,
-            operator: operator(variable),
+            operator: resolve_operator_name(variable),
             team: config.team,
             changes: config.changes,
             siblings,
@@ -288,17 +292,17 @@ impl Settings {
 /// Returns the name of the address variable and the database address. PG… variables work as they do
 /// for `psql`, but never replace a variable that the configuration names, because they may lead to
 /// another database.
-fn database(
+fn resolve_database_address(
     place: Option<&EnvironmentConfig>,
-    variable: Variable<'_>,
-) -> (String, Result<Address, SettingsError>) {
+    variable: EnvVarReader<'_>,
+) -> (String, Result<PgConnectionSettings, SettingsError>) {
     let named = place.and_then(|place| place.database_url_variable.clone());
     let stand_in = if named.is_none() {
-        Address::in_environment(variable)
+        PgConnectionSettings::find_pg_location_env_var(variable)
     } else {
         None
     };
-    let name = named.unwrap_or_else(|| DATABASE_URL.to_owned());
+    let name = named.unwrap_or_else(|| DATABASE_URL_VARIABLE.to_owned());
     let text = variable(&name)
         .filter(|url| !url.trim().is_empty())
         .map(SecretString::from);
@@ -307,7 +311,7 @@ fn database(
         (None, Some(stand_in)) => stand_in.to_owned(),
         (None, None) => return (name.clone(), Err(SettingsError::NoDatabase(name))),
     };
-    let address = Address::read(text.as_ref(), variable)
+    let address = PgConnectionSettings::parse_with_environment(text.as_ref(), variable)
         .map_err(|why| SettingsError::BadAddress(name.clone(), why));
     let command = place.and_then(|place| place.password_command.clone());
     let address = address.map(|address| match command {
@@ -318,8 +322,8 @@ fn database(
 }
 
 /// Returns the requested environment, else the default one, else the only one.
-fn environment<'c>(
-    overrides: &Overrides,
+fn select_environment<'c>(
+    overrides: &CommandLineOverrides,
     config: &'c Config,
 ) -> Result<Option<&'c EnvironmentConfig>, SettingsError> {
     let known = || {
@@ -353,12 +357,18 @@ fn environment<'c>(
     }
 }
 
-/// Returns the mapping that the environment names, else the only one.
-fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Option<Mapping> {
+/// Returns the table mapping that the environment names, or else the only one that is configured.
+fn select_table_mapping(
+    place: Option<&EnvironmentConfig>,
+    mut schemas: Vec<Mapping>,
+) -> Option<Mapping> {
     match place.and_then(|place| place.schema.as_ref()) {
         Some(name) => {
             let own = schemas.into_iter().find(|schema| schema.name == *name);
-            own.or_else(|| (name == built_in::RECORDS).then(|| built_in::records().clone()))
+            own.or_else(|| {
+                (name == built_in::IDEMPOTENCY_ONLY_MAPPING_NAME)
+                    .then(|| built_in::idempotency_only_mapping().clone())
+            })
         }
         None if schemas.len() > 1 => None,
         None => schemas.pop(),
@@ -367,11 +377,11 @@ fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Opti
 
 /// Returns the theme and character set. `NO_COLOR` and a locale without UTF-8 are respected unless
 /// a flag overrides them.
-pub fn look(
-    overrides: &Overrides,
+pub fn resolve_theme_and_charset(
+    overrides: &CommandLineOverrides,
     config: Option<&Config>,
-    variable: Variable<'_>,
-) -> Result<Look, SettingsError> {
+    variable: EnvVarReader<'_>,
+) -> Result<Appearance, SettingsError> {
     let no_color = variable("NO_COLOR").is_some_and(|value| !value.is_empty());
     let default = if no_color {
         "mono"
@@ -381,17 +391,17 @@ pub fn look(
             .unwrap_or("dark")
     };
     let name = overrides.theme.as_deref().unwrap_or(default);
-    let theme = Theme::with_own(name, config.map_or(&[], |config| &config.themes))?;
-    let charset = if overrides.ascii || !speaks_utf8(variable) {
+    let theme = Theme::load_with_custom_files(name, config.map_or(&[], |config| &config.themes))?;
+    let charset = if overrides.ascii || !locale_is_utf8(variable) {
         Charset::Ascii
     } else {
         Charset::Unicode
     };
-    Ok(Look::new(theme, charset))
+    Ok(Appearance::new(theme, charset))
 }
 
 /// Whether the locale is UTF-8. If no locale is set, UTF-8 is assumed.
-fn speaks_utf8(variable: Variable<'_>) -> bool {
+fn locale_is_utf8(variable: EnvVarReader<'_>) -> bool {
     ["LC_ALL", "LC_CTYPE", "LANG"]
         .into_iter()
         .filter_map(variable)
@@ -404,13 +414,13 @@ fn speaks_utf8(variable: Variable<'_>) -> bool {
 
 /// Returns the operator's display name. The audit log relies on the database's `session_user`
 /// instead.
-pub fn operator(variable: Variable<'_>) -> Operator {
-    let name = [OPERATOR, "USER", "LOGNAME"]
+pub fn resolve_operator_name(variable: EnvVarReader<'_>) -> Operator {
+    let name = [OPERATOR_VARIABLE, "USER", "LOGNAME"]
         .into_iter()
         .filter_map(variable)
         .find(|name| !name.trim().is_empty());
     // A service manager or a bare container sets none of them.
-    let name = name.or_else(account::name);
+    let name = name.or_else(account::current_os_user_name);
     Operator::new(name.map_or_else(|| "unnamed".to_owned(), |name| name.trim().to_owned()))
 }
 

@@ -5,27 +5,27 @@ use std::io::{ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{Config, ConfigError, read};
-use pgconnect::Variable;
+use super::{Config, ConfigError, parse_config};
+use pgconnect::EnvVarReader;
 
-pub const LARGEST_FILE: u64 = 256 * 1024;
+pub const MAX_FILE_BYTES: u64 = 256 * 1024;
 
 /// The timeout for reading a file, which matters when it is a pipe.
-const PATIENCE: Duration = Duration::from_secs(10);
+const FILE_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The variables and folders in which the configuration is searched for. Tests supply their own.
-pub struct ConfigInputs<'a> {
+pub struct ConfigSearchLocations<'a> {
     /// Reads an environment variable.
-    pub variable: Variable<'a>,
-    /// The folder of `./unstuck.toml`.
+    pub variable: EnvVarReader<'a>,
+    /// The folder that is searched for `./unstuck.toml`.
     pub here: &'a Path,
     /// The system-wide folder that contains `unstuck/unstuck.toml`, normally `/etc`.
     pub system: &'a Path,
 }
 
-impl<'a> ConfigInputs<'a> {
+impl<'a> ConfigSearchLocations<'a> {
     /// Returns the folders that the program uses outside tests.
-    pub fn usual(variable: Variable<'a>) -> Self {
+    pub fn with_default_folders(variable: EnvVarReader<'a>) -> Self {
         Self {
             variable,
             here: Path::new("."),
@@ -35,7 +35,10 @@ impl<'a> ConfigInputs<'a> {
 }
 
 /// Returns the file that was asked for, or else the first default location that exists.
-pub fn find(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Option<PathBuf> {
+pub fn find_config_file(
+    asked: Option<&Path>,
+    around: &ConfigSearchLocations<'_>,
+) -> Option<PathBuf> {
     if let Some(asked) = asked {
         return Some(asked.to_owned());
     }
@@ -57,15 +60,22 @@ pub fn find(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Option<PathBuf> 
 }
 
 /// Finds and reads the configuration. Without a file, every setting has its default.
-pub fn load(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Result<Config, ConfigError> {
-    match find(asked, around) {
+pub fn load_config(
+    asked: Option<&Path>,
+    around: &ConfigSearchLocations<'_>,
+) -> Result<Config, ConfigError> {
+    match find_config_file(asked, around) {
         None => Ok(Config::default()),
-        Some(file) => read(&file, &text_of(&file)?, &text_of),
+        Some(file) => parse_config(
+            &file,
+            &read_file_with_limits(&file)?,
+            &read_file_with_limits,
+        ),
     }
 }
 
 /// Reads a file or a pipe, within limits on size and time.
-pub fn text_of(path: &Path) -> Result<String, ConfigError> {
+pub fn read_file_with_limits(path: &Path) -> Result<String, ConfigError> {
     let failed = |error: std::io::Error| {
         let kind = error.kind();
         let why = if kind == ErrorKind::NotFound {
@@ -84,20 +94,20 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
         let whole = File::open(file).and_then(|file| {
-            file.take(LARGEST_FILE.saturating_add(1))
+            file.take(MAX_FILE_BYTES.saturating_add(1))
                 .read_to_end(&mut bytes)
         });
         done.send(whole.map(|_| bytes)).ok();
     });
     let late = format!(
         "reading timed out after {} s; if it is a pipe, check that a process writes to it",
-        PATIENCE.as_secs()
+        FILE_READ_TIMEOUT.as_secs()
     );
     let bytes = read
-        .recv_timeout(PATIENCE)
+        .recv_timeout(FILE_READ_TIMEOUT)
         .unwrap_or(Err(std::io::Error::other(late)))
         .map_err(failed)?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length > LARGEST_FILE) {
+    if u64::try_from(bytes.len()).is_ok_and(|length| length > MAX_FILE_BYTES) {
         return Err(ConfigError::TooLarge(path.to_owned()));
     }
     let text = String::from_utf8(bytes).map_err(|error| {
@@ -110,5 +120,5 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
             .count();
         ConfigError::NotText(path.to_owned(), lines.saturating_add(1))
     })?;
-    Ok(payments::text::with_line_feeds(&text).into_owned())
+    Ok(payments::text::convert_cr_line_endings(&text).into_owned())
 }

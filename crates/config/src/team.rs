@@ -2,23 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use console::keys::own::OwnKey;
-use console::world::team::{Link, Team};
-use declared::{Alias, Section};
+use console::keys::own::CustomKeyBinding;
+use console::world::team::{LinkTemplate, TeamSettings};
+use declared::{KeyAlias, Section};
 use monitor::snapshot::Signal;
 
 use super::aliases;
 
-pub fn read(top: &mut Section<'_>) -> Team {
+pub fn read_team_customisations(top: &mut Section<'_>) -> TeamSettings {
     let mut keys = Vec::new();
-    table(top, "keys", &[], |name, key| {
-        OwnKey::parse(name, key, &keys).map(|key| keys.push(key))
+    read_string_table(top, "keys", &[], |name, key| {
+        CustomKeyBinding::parse(name, key, &keys).map(|key| keys.push(key))
     });
-    Team {
+    TeamSettings {
         rehearsal: None,
-        runbooks: table(top, "runbooks", &[aliases::ESCALATED], runbook),
-        links: table(top, "links", &[], |_, address| Link::parse(address)),
-        filters: table(top, "filters", &[], |name, filter| {
+        runbooks: read_string_table(
+            top,
+            "runbooks",
+            &[aliases::ESCALATED_KEY_ALIAS],
+            parse_runbook_entry,
+        ),
+        links: read_string_table(top, "links", &[], |_, address| LinkTemplate::parse(address)),
+        filters: read_string_table(top, "filters", &[], |name, filter| {
             let is_plain = !name.contains(char::is_whitespace)
                 && !filter.split([' ', '!']).any(|term| term.starts_with('@'));
             is_plain.then(|| filter.to_owned()).ok_or_else(|| {
@@ -28,43 +33,49 @@ pub fn read(top: &mut Section<'_>) -> Team {
             })
         }),
         keys,
-        ..Team::default()
+        ..TeamSettings::default()
     }
 }
 
 /// Reads a section of strings whose keys the user chooses.
-fn table<T>(
+fn read_string_table<T>(
     top: &mut Section<'_>,
     title: &'static str,
-    aliases: &[Alias],
+    aliases: &[KeyAlias],
     mut parse: impl FnMut(&str, &str) -> Result<T, String>,
 ) -> BTreeMap<String, T> {
-    let Some(mut section) = top.section(title) else {
+    let Some(mut section) = top.read_subtable(title) else {
         return BTreeMap::new();
     };
     for alias in aliases {
-        section.name_in_use(*alias);
+        section.resolve_key_alias(*alias);
     }
     let texts = section
-        .rest("a string in quotes", |value| {
+        .read_remaining_values("a string in quotes", |value| {
             value.as_str().map(str::to_owned)
         })
         .into_iter();
     let read = texts.filter_map(|(name, text)| {
-        let wrong =
-            |why| section.wrong(&name.span(), format!("`{title}.{}`: {why}", name.get_ref()));
+        let wrong = |why| {
+            section.report_error(&name.span(), format!("`{title}.{}`: {why}", name.get_ref()));
+        };
         Some((
-            aliases::original(name.get_ref(), aliases).to_owned(),
+            aliases::original_key_name(name.get_ref(), aliases).to_owned(),
             parse(name.get_ref(), &text).map_err(wrong).ok()?,
         ))
     });
     read.collect()
 }
 
-fn runbook(name: &str, text: &str) -> Result<String, String> {
+fn parse_runbook_entry(name: &str, text: &str) -> Result<String, String> {
     let alarms = [
         &Signal::ALL.map(Signal::as_str)[..],
-        &["409", "422", "recoverer", aliases::ESCALATED.alias],
+        &[
+            "409",
+            "422",
+            "recoverer",
+            aliases::ESCALATED_KEY_ALIAS.alias,
+        ],
     ]
     .concat();
     let is_rule = name

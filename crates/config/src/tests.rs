@@ -2,25 +2,27 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::{Config, ConfigError, ConfigInputs, find, load, read};
+use crate::{
+    Config, ConfigError, ConfigSearchLocations, find_config_file, load_config, parse_config,
+};
 use payments::evidence::Mode;
 use payments::policy::Policy;
 use payments::time::Seconds;
 
-fn parse(text: &str) -> Result<Config, ConfigError> {
-    read(Path::new("/c/unstuck.toml"), text, &|path| {
+fn parse_test_config(text: &str) -> Result<Config, ConfigError> {
+    parse_config(Path::new("/c/unstuck.toml"), text, &|path| {
         Err(ConfigError::Missing(path.to_owned()))
     })
 }
 
 #[track_caller]
-fn mistakes(text: &str) -> String {
-    parse(text).unwrap_err().to_string()
+fn config_error_message(text: &str) -> String {
+    parse_test_config(text).unwrap_err().to_string()
 }
 
 #[test]
-fn the_example_is_a_configuration_and_names_the_defaults() {
-    let config = parse(include_str!("../../../unstuck.example.toml")).unwrap();
+fn example_config_parses_and_shows_defaults() {
+    let config = parse_test_config(include_str!("../../../unstuck.example.toml")).unwrap();
     assert_eq!(config.environments.len(), 2);
     assert_eq!(config.providers.len(), 4);
     let (ours, default) = (&config.policy, Policy::default());
@@ -50,7 +52,7 @@ fn the_example_is_a_configuration_and_names_the_defaults() {
     assert_eq!(limits, ["EUR 100.00", "JPY 15,000"]);
     assert_eq!(ours.rules.retention_s, Some(86_400));
     let prod = &config.environments[0];
-    assert_eq!(prod.environment.kind.band(), "PROD");
+    assert_eq!(prod.environment.kind.banner_label(), "PROD");
     assert_eq!(prod.mode, Some(Mode::Live));
     let acquirer = config
         .providers
@@ -90,14 +92,14 @@ fn every_default_is_documented() {
 
 #[test]
 fn an_empty_file_is_all_defaults() {
-    let config = parse("").unwrap();
+    let config = parse_test_config("").unwrap();
     assert!(config.environments.is_empty() && config.providers.is_empty());
     assert_eq!(config.poll, None);
 }
 
 #[test]
 fn all_mistakes_are_reported_at_once_with_file_and_line() {
-    let message = mistakes(
+    let message = config_error_message(
         r#"environment = "nowhere"
 poll = "500ms"
 theme = "pink"
@@ -148,7 +150,7 @@ base_url = "http://example.com"
 
 #[test]
 fn an_alias_sets_the_same_value_as_its_key() {
-    let config = parse(
+    let config = parse_test_config(
         "[policy]\nplan_expires_after = '7s'\nlookup_max_age = '8s'\nclock_skew = '9s'\n\
          reason_min_length = 3\n[providers.stripe]\nvisibility_delay = '11s'\n\
          [normal]\nescalated = 4\nresponses_per_minute = 600\n[runbooks]\nescalated = 'Call us.'\n",
@@ -172,7 +174,8 @@ fn a_key_together_with_its_alias_is_one_mistake_that_names_both() {
         ("normal", "handed_over", "escalated", "1"),
         ("runbooks", "handed_over", "escalated", "'x'"),
     ] {
-        let message = mistakes(&format!("[{table}]\n{key} = {value}\n{alias} = {value}\n"));
+        let message =
+            config_error_message(&format!("[{table}]\n{key} = {value}\n{alias} = {value}\n"));
         let both = format!(":3: `{table}.{key}` and `{table}.{alias}`");
         assert!(
             message.contains(&both) && message.contains("1 mistake"),
@@ -183,14 +186,14 @@ fn a_key_together_with_its_alias_is_one_mistake_that_names_both() {
 
 #[test]
 fn a_mistake_in_an_alias_names_the_alias() {
-    let message = mistakes("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
+    let message = config_error_message("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
     assert!(message.contains(":2: `policy.lookup_max_age`"), "{message}");
     assert!(message.contains("did you mean `clock_skew`?"), "{message}");
 }
 
 #[test]
 fn a_syntax_error_does_not_hide_the_rest() {
-    let message = mistakes("poll = \n[policy]\nskew = 5\n[normal\n");
+    let message = config_error_message("poll = \n[policy]\nskew = 5\n[normal\n");
     assert!(
         message.contains(":1:") && message.contains(":3: `policy.skew`") && message.contains(":4:"),
         "{message}"
@@ -207,7 +210,7 @@ fn secrets_in_the_file_are_refused_and_never_repeated() {
         "[providers.stripe]\nbase_url = \"https://me:hunter2@api.example.com\"\n",
         "database_url = \"postgres://db/x?password=hunter2\"\n",
     ] {
-        let message = mistakes(secret);
+        let message = config_error_message(secret);
         assert!(!message.contains("hunter2"), "{message}");
         assert!(message.contains("/c/unstuck.toml:"), "{message}");
     }
@@ -216,7 +219,7 @@ fn secrets_in_the_file_are_refused_and_never_repeated() {
 #[test]
 fn adapter_files_report_their_own_lines() {
     let text = "[providers.mine]\nfile = \"mine.toml\"\n[providers.other]\nfile = \"gone.toml\"\n";
-    let error = read(Path::new("/c/unstuck.toml"), text, &|path| {
+    let error = parse_config(Path::new("/c/unstuck.toml"), text, &|path| {
         if path.ends_with("mine.toml") {
             Ok("name = \"x\"\namounts = \"float\"\n".to_owned())
         } else {
@@ -233,10 +236,10 @@ fn adapter_files_report_their_own_lines() {
 }
 
 #[test]
-fn files_that_are_no_configuration_say_so() {
+fn unusable_files_are_reported() {
     let folder = tempfile::tempdir().unwrap();
     let none = |_: &str| None;
-    let around = ConfigInputs {
+    let around = ConfigSearchLocations {
         variable: &none,
         here: folder.path(),
         system: folder.path(),
@@ -246,7 +249,7 @@ fn files_that_are_no_configuration_say_so() {
         std::fs::write(&path, bytes).unwrap();
         path
     };
-    let of = |path: &Path| load(Some(path), &around).unwrap_err();
+    let of = |path: &Path| load_config(Some(path), &around).unwrap_err();
     assert!(matches!(
         of(&folder.path().join("none.toml")),
         ConfigError::Missing(_)
@@ -267,7 +270,7 @@ fn files_that_are_no_configuration_say_so() {
 }
 
 #[test]
-fn files_are_looked_for_in_order() {
+fn config_locations_are_searched_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
     let put = |path: PathBuf| {
@@ -284,9 +287,9 @@ fn files_are_looked_for_in_order() {
             "XDG_CONFIG_HOME" => xdg.map(str::to_owned),
             _ => None,
         };
-        find(
+        find_config_file(
             asked,
-            &ConfigInputs {
+            &ConfigSearchLocations {
                 variable: &variable,
                 here: &here,
                 system: &system,

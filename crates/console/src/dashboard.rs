@@ -1,16 +1,16 @@
 //! The links to charges in the provider's dashboard, as the screens show and copy them.
 
 use crate::ui::{Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use payments::ids::RecordId;
-use payments::text::safe_value;
+use payments::text::safe_truncated_text;
 
-/// The most links that a page shows. All of them are copied.
-const MOST_SHOWN: usize = 3;
+/// The maximum number of provider dashboard links that a page shows. Copying includes all links.
+const MAX_LINKS_SHOWN: usize = 3;
 
-/// Returns the links to the charges of a record's newest look-up that found any, or else to those of
-/// its findings.
-pub fn of_record<'w>(world: &'w World, id: &RecordId) -> Vec<&'w str> {
+/// Returns the provider dashboard links to the charges of the record's newest look-up that found any, or else the links
+/// of the record's reconciliation findings.
+pub fn record_dashboard_links<'w>(world: &'w ConsoleData, id: &RecordId) -> Vec<&'w str> {
     let stored = world.records.get(id).map(|facts| &facts.evidence);
     let evidence = stored.or_else(|| world.session_evidence.get(id));
     let with_charges = evidence
@@ -31,12 +31,16 @@ pub fn of_record<'w>(world: &'w World, id: &RecordId) -> Vec<&'w str> {
         .collect()
 }
 
-pub fn lines(links: &[&str]) -> Vec<Line> {
-    let shown = links.iter().take(MOST_SHOWN).enumerate();
+pub fn dashboard_link_lines(links: &[&str]) -> Vec<Line> {
+    let shown = links.iter().take(MAX_LINKS_SHOWN).enumerate();
     let line = |(nth, link): (usize, &&str)| {
-        let line = Line::new(Role::Dim, "   dashboard ").then(safe_value(link).into_owned());
+        let line = Line::new(Role::Dim, "   dashboard ")
+            .append_plain(safe_truncated_text(link).into_owned());
         match nth {
-            0 => line.then("  ").and(Role::Key, "c").then(" copies"),
+            0 => line
+                .append_plain("  ")
+                .append_styled(Role::Key, "c")
+                .append_plain(" copies"),
             _ => line,
         }
     };
@@ -44,7 +48,7 @@ pub fn lines(links: &[&str]) -> Vec<Line> {
 }
 
 /// Returns the text to copy, with one link on each line.
-pub fn copied(links: &[&str]) -> Option<String> {
-    let safe: Vec<_> = links.iter().map(|link| safe_value(link)).collect();
+pub fn links_clipboard_text(links: &[&str]) -> Option<String> {
+    let safe: Vec<_> = links.iter().map(|link| safe_truncated_text(link)).collect();
     (!safe.is_empty()).then(|| safe.join("\n"))
 }

@@ -4,63 +4,77 @@
 
 use crate::notice::Notice;
 use crate::ui::{Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use guard::action::Request;
 use guard::approval::{ResumeRequest, ResumeState};
 use guard::plan_line::PlanLine;
 use payments::ids::RecordId;
-use payments::time::{Instant, Now, dated, format_duration, until};
+use payments::time::{Instant, Now, format_duration, format_time_dated_unless_today, time_until};
 
-/// The operation's newest decision, unless a retry is newer.
-pub fn newest<'w>(world: &'w World, id: &RecordId) -> Option<&'w ResumeRequest> {
-    let request = &world.retry_requests.get(id)?.request;
+/// Returns the record's newest stored resume decision, unless a retry request is newer.
+pub fn newest_resume_decision<'w>(
+    world: &'w ConsoleData,
+    id: &RecordId,
+) -> Option<&'w ResumeRequest> {
+    let request = &world.retry_requests.newest_for_record(id)?.request;
     (!request.is_retry()).then_some(request)
 }
 
-/// The operation's decision, if the service has yet to carry it out.
-pub fn waiting<'w>(world: &'w World, id: &RecordId) -> Option<&'w ResumeRequest> {
-    newest(world, id).filter(|decision| decision.waits_for_service())
+/// Returns the record's stored resume decision, if the payment service has yet to carry it out.
+pub fn pending_resume_decision<'w>(
+    world: &'w ConsoleData,
+    id: &RecordId,
+) -> Option<&'w ResumeRequest> {
+    newest_resume_decision(world, id).filter(|decision| decision.waits_for_service())
 }
 
-/// Whether a plan only stores a decision.
-pub fn is_promised(promises: &[PlanLine]) -> bool {
+/// Whether a plan only stores a resume decision, which the payment service then carries out.
+pub fn plan_leaves_resume_to_service(promises: &[PlanLine]) -> bool {
     promises
         .iter()
         .any(|promise| matches!(promise, PlanLine::Decided { .. }))
 }
 
-/// The title of a request in the menu and in its dialog.
-pub fn title(world: &World, id: &RecordId, request: Request) -> &'static str {
-    if request == Request::Withdraw && newest(world, id).is_some() {
+/// Returns the title of an operator action, for the menu and for the action's dialog.
+pub fn operator_action_title(world: &ConsoleData, id: &RecordId, request: Request) -> &'static str {
+    if request == Request::Withdraw && newest_resume_decision(world, id).is_some() {
         "Withdraw the decision"
     } else {
         request.title()
     }
 }
 
-/// Names the configuration that turns direct writes on, where the operation's tables allow them.
-pub fn advice_line(world: &World, id: &RecordId) -> Option<Line> {
-    let advice = world.records.get(id)?.detail.terms.direct_writes.advice()?;
+/// Returns a line that names the setting that lets the console write to the service's tables directly, if the record's
+/// tables allow that.
+pub fn enable_direct_writes_hint_line(world: &ConsoleData, id: &RecordId) -> Option<Line> {
+    let advice = world
+        .records
+        .get(id)?
+        .detail
+        .terms
+        .direct_writes
+        .how_to_enable()?;
     Some(Line::new(Role::Dim, format!("   {advice}")))
 }
 
-/// The step that the application has to take for this operation, with its ids filled in. A plan shows the command itself.
-pub fn instruction_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some((facts, step)) = world.records.get(id).zip(world.step(id, now)) else {
+/// Returns the instructions that the team's application has to follow to resume this payment, with its ids filled in.
+/// The command itself is shown in the plan.
+pub fn application_instruction_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some((facts, step)) = world.records.get(id).zip(world.next_recovery_step(id, now)) else {
         return Vec::new();
     };
     let Some(own) = facts
-        .instruction(&step)
+        .application_instruction(&step)
         .filter(|own| !own.sentences.is_empty())
     else {
         return Vec::new();
     };
     let heading = format!("   {}  ", own.heading());
-    vec![Line::new(Role::Heading, heading).then(own.sentences.join(" "))]
+    vec![Line::new(Role::Heading, heading).append_plain(own.sentences.join(" "))]
 }
 
-/// The state of a decision at the database's time `at`.
-pub fn state_lines(decision: &ResumeRequest, at: Instant) -> Vec<Line> {
+/// Returns the lines that show the state of a stored resume decision at the database's time `at`.
+pub fn resume_decision_state_lines(decision: &ResumeRequest, at: Instant) -> Vec<Line> {
     let (role, state) = match decision.state {
         ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => {
             (Role::Info, " i Waiting for your service")
@@ -70,12 +84,20 @@ pub fn state_lines(decision: &ResumeRequest, at: Instant) -> Vec<Line> {
         ResumeState::Withdrawn => (Role::Dim, "   Withdrawn"),
         ResumeState::Expired => (Role::Caution, " ! EXPIRED"),
     };
-    vec![Line::new(role, state).then(format!("  {}", describe(decision, at)))]
+    vec![
+        Line::new(role, state)
+            .append_plain(format!("  {}", describe_resume_decision(decision, at))),
+    ]
 }
 
-/// The notice for an operator whose decision has ended.
-pub fn notice(decision: &ResumeRequest, now: Now) -> Option<Notice> {
-    let text = format!("{}: {}", decision.id, describe(decision, now.0));
+/// Returns the notice that tells an operator that their resume decision was finished, withdrawn or refused, or has
+/// expired.
+pub fn resume_decision_outcome_notice(decision: &ResumeRequest, now: Now) -> Option<Notice> {
+    let text = format!(
+        "{}: {}",
+        decision.id,
+        describe_resume_decision(decision, now.0)
+    );
     match decision.state {
         ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => None,
         ResumeState::Finished | ResumeState::Withdrawn => Some(Notice::info(text, now)),
@@ -83,10 +105,14 @@ pub fn notice(decision: &ResumeRequest, now: Now) -> Option<Notice> {
     }
 }
 
-fn describe(decision: &ResumeRequest, at: Instant) -> String {
-    let subject = format!("Decision {} ({})", decision.number, decision.task());
-    let changed_at = dated(decision.state_at, at);
-    let expiry = dated(decision.not_after, at);
+fn describe_resume_decision(decision: &ResumeRequest, at: Instant) -> String {
+    let subject = format!(
+        "Decision {} ({})",
+        decision.number,
+        decision.service_task_text()
+    );
+    let changed_at = format_time_dated_unless_today(decision.state_at, at);
+    let expiry = format_time_dated_unless_today(decision.not_after, at);
     let detail = decision
         .detail
         .as_deref()
@@ -97,7 +123,7 @@ fn describe(decision: &ResumeRequest, at: Instant) -> String {
         (ResumeState::Waiting | ResumeState::Unanswered, _) => format!(
             "{subject} by {} is stored. It expires at {expiry} ({} left).",
             decision.operator,
-            format_duration(until(decision.not_after, at))
+            format_duration(time_until(decision.not_after, at))
         ),
         (ResumeState::Taken, _) => format!("{subject} was claimed by {name} at {changed_at}."),
         // Nobody took it, so it is not known who changed the rows, or when.

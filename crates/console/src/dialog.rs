@@ -1,5 +1,5 @@
-//! Dialogs, which are shown over a screen one at a time. A dialog reads a [`World`] and returns an
-//! [`Out`].
+//! Dialogs, which are shown over a screen one at a time. A dialog reads a [`ConsoleData`] and returns an
+//! [`UiRequests`].
 
 #![expect(
     clippy::wildcard_enum_match_arm,
@@ -8,11 +8,11 @@
 
 use ratatui::layout::Rect;
 
-use crate::keys::field::Field;
+use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, Scope};
-use crate::out::Out;
+use crate::out::UiRequests;
 use crate::ui::Canvas;
-use crate::world::World;
+use crate::world::ConsoleData;
 use payments::time::Now;
 
 pub mod acknowledge;
@@ -30,41 +30,41 @@ pub mod steps;
 #[derive(Debug)]
 pub enum Dialog {
     /// The action menu for one record or for the marked records.
-    Menu(menu::Menu),
+    Menu(menu::ActionMenu),
     /// The steps that confirm and run an action on one or several records.
     Plan(Box<plan::PlanDialog>),
-    /// The reason and the ticket with which a finding is acknowledged.
+    /// The dialog that asks for a reason and a ticket to acknowledge a reconciliation finding.
     Acknowledge(Box<acknowledge::AcknowledgeDialog>),
     /// The card that explains why nothing can be deleted.
-    NoDelete(no_delete::Card),
+    NoDelete(no_delete::DeleteRefusalDialog),
     /// A read-only page, such as the help.
-    Reader(reader::Reader),
+    Reader(reader::ReadOnlyPage),
 }
 
 impl Dialog {
     /// Returns the scope of the key bindings that apply in this dialog.
-    pub fn scope(&self) -> Scope {
+    pub fn key_binding_scope(&self) -> Scope {
         match self {
             Self::Menu(menu) if menu.id.is_none() => Scope::Marked,
             Self::Menu(_) => Scope::Menu,
-            Self::Plan(plan) => plan.scope(),
+            Self::Plan(plan) => plan.key_binding_scope(),
             Self::Acknowledge(_) => Scope::Acknowledge,
             Self::NoDelete(_) => Scope::NoDelete,
-            Self::Reader(reader) => reader.scope(),
+            Self::Reader(reader) => reader.key_binding_scope(),
         }
     }
 
     /// Returns the text field that has the focus.
-    pub fn field(&mut self) -> Option<&mut Field> {
+    pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
         match self {
-            Self::Plan(plan) => plan.steps.field(),
-            Self::Acknowledge(dialog) => dialog.field(),
-            Self::Reader(reader) => reader.field(),
+            Self::Plan(plan) => plan.steps.focused_field(),
+            Self::Acknowledge(dialog) => dialog.focused_field(),
+            Self::Reader(reader) => reader.focused_search_field(),
             Self::Menu(_) | Self::NoDelete(_) => None,
         }
     }
 
-    pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
+    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
         match self {
             Self::Menu(menu) => menu.on_command(world, command),
             Self::Plan(plan) => plan.on_command(world, command, now),
@@ -74,13 +74,13 @@ impl Dialog {
         }
     }
 
-    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         match self {
-            Self::Menu(menu) => menu.view(world, canvas, area, now),
-            Self::Plan(plan) => plan.view(world, canvas, area, now),
-            Self::Acknowledge(dialog) => dialog.view(world, canvas, area),
-            Self::NoDelete(card) => card.view(world, canvas, area),
-            Self::Reader(reader) => reader.view(canvas, area),
+            Self::Menu(menu) => menu.draw_menu(world, canvas, area, now),
+            Self::Plan(plan) => plan.draw(world, canvas, area, now),
+            Self::Acknowledge(dialog) => dialog.draw(world, canvas, area),
+            Self::NoDelete(card) => card.draw(world, canvas, area),
+            Self::Reader(reader) => reader.draw(canvas, area),
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::world::World;
+use crate::world::ConsoleData;
 use monitor::alarm::Level;
 use payments::ids::RecordId;
 use payments::record::Record;
@@ -17,53 +17,54 @@ pub mod learn;
 pub struct Drill {
     /// The time at which the incident became visible. The timer starts here.
     visible: Option<Instant>,
-    /// The time since which nothing is stuck. The timer stops here.
+    /// The time since which no payment is stuck. The drill's timer stops here.
     done: Option<Instant>,
     /// Every record that was stuck while the drill ran.
     pub met: BTreeSet<RecordId>,
     /// The database's time when the first stuck payment had been looked up.
     first_look_up: Option<Instant>,
-    verdict: Verdict,
+    verdict: SupportVerdictViewed,
 }
 
-/// Whether the learner has opened a customer's verdict.
+/// Whether the learner has opened the page that says if a customer was charged twice.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Verdict {
+enum SupportVerdictViewed {
     #[default]
     NotSeen,
     Seen,
 }
 
 impl Drill {
-    pub fn on_poll(&mut self, world: &World, now: Now) {
+    pub fn on_poll(&mut self, world: &ConsoleData, now: Now) {
         self.visible = self
             .visible
-            .or_else(|| shows_trouble(world).then_some(now.0));
+            .or_else(|| has_visible_alarm(world).then_some(now.0));
         if world.records.values().any(|one| !one.evidence.is_empty()) {
-            self.first_look_up.get_or_insert(world.db_now(now));
+            self.first_look_up
+                .get_or_insert(world.database_time_for_ages(now));
         }
-        if let Some(left) = stuck(world) {
+        if let Some(left) = stuck_records(world) {
             self.met.extend(left.iter().map(|record| record.id.clone()));
             self.done =
                 (left.is_empty() && !self.met.is_empty()).then(|| self.done.unwrap_or(now.0));
         }
     }
 
-    pub fn note_verdict(&mut self) {
-        self.verdict = Verdict::Seen;
+    pub fn mark_support_verdict_viewed(&mut self) {
+        self.verdict = SupportVerdictViewed::Seen;
     }
 
     /// Whether a payment began before the learner's first look-up.
-    fn includes(&self, record: &Record) -> bool {
+    fn payment_predates_first_lookup(&self, record: &Record) -> bool {
         self.first_look_up.is_none_or(|at| record.created_at <= at)
     }
 
     /// Returns the minutes and seconds since the incident became visible, such as `03:07`.
-    pub fn clock(&self, now: Now) -> String {
-        self.time_of(self.done.unwrap_or(now.0))
+    pub fn timer_text(&self, now: Now) -> String {
+        self.timer_text_at(self.done.unwrap_or(now.0))
     }
 
-    fn time_of(&self, at: Instant) -> String {
+    fn timer_text_at(&self, at: Instant) -> String {
         let passed = self.visible.map(|start| age(start, at).0);
         passed.map_or_else(
             || "--:--".to_owned(),
@@ -73,13 +74,13 @@ impl Drill {
 }
 
 /// Returns the stuck records of the snapshot on screen, or `None` if they are not known.
-pub fn stuck(world: &World) -> Option<&[Record]> {
+pub fn stuck_records(world: &ConsoleData) -> Option<&[Record]> {
     world.snapshot()?.stuck.value().map(Vec::as_slice)
 }
 
-fn shows_trouble(world: &World) -> bool {
+fn has_visible_alarm(world: &ConsoleData) -> bool {
     let mut alarms = world
-        .assessed()
+        .snapshot_with_alarms()
         .into_iter()
         .flat_map(|(_, assessment)| &assessment.alarms);
     alarms.any(|alarm| matches!(alarm.level, Level::Critical | Level::Caution))

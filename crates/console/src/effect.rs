@@ -1,16 +1,16 @@
 //! The side effects that the model requests. They are plain data, so tests can compare them.
 //!
 //! An effect that changes a payment, an approval or a finding carries an [`Armed`], an
-//! [`ApprovalAction`], an [`Acknowledgement`], a [`Confirmed`] or a [`Ruling`], which only the
+//! [`ApprovalAction`], an [`Acknowledgement`], a [`ConfirmedPlan`] or a [`ApprovalReviewDecision`], which only the
 //! guard's checks can create. All other effects read, look up, copy or quit.
 
 use serde::{Deserialize, Serialize};
 
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
-use guard::log::RefusedEvent;
+use guard::log::RefusedActionEvent;
 use guard::plan::Armed;
-use guard::saved_plan::{Confirmed, PlanId, Ruling};
+use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::snapshot::Snapshot;
 use payments::ids::{LogId, RecordId};
 use payments::query::Window;
@@ -21,12 +21,12 @@ use triage::verdict::Cause;
 /// The number of a run of the guard. Responses for an older run are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Run(pub u64);
+pub struct DialogRunNumber(pub u64);
 
-impl Run {
-    /// Advances to the next run and returns it.
+impl DialogRunNumber {
+    /// Increments the run number and returns the new value.
     #[must_use]
-    pub fn advance(&mut self) -> Self {
+    pub fn increment(&mut self) -> Self {
         self.0 = self.0.saturating_add(1);
         *self
     }
@@ -35,37 +35,37 @@ impl Run {
 /// The number of a search in the find box. Responses for an older search are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct SearchNumber(pub u64);
+pub struct SearchSequenceNumber(pub u64);
 
-/// A request of the ticket screen. The response is `Msg::Ticket`.
+/// A request for data from the support ticket screen. The response is `Msg::Ticket`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TicketWish {
+pub enum SupportScreenRequest {
     /// Finds the records that match a search term.
-    Find(SearchNumber, SearchTerm),
+    Find(SearchSequenceNumber, SearchTerm),
     /// Reads everything that is known about a record's order.
     Case(RecordId),
     /// Asks the provider about every payment of a record's order, and stores nothing.
     LookUp(RecordId),
     /// Finds the payments of a record's customer.
     Customer(RecordId),
-    /// Finds other cases with the same cause since a given time.
+    /// Finds other affected purchases with the same cause since a given time.
     Others(Cause, Instant),
-    /// Looks up all those cases and writes the charges to refund to a file. The response is
-    /// `Msg::Exported`.
+    /// Looks up every purchase with the same cause since a given time, and writes the charges to refund to a file. The
+    /// response is `Msg::Exported`.
     Refunds(Cause, Instant, RecordId),
 }
 
-/// Work on a group of payments. The responses are `GuardMsg::Group`.
+/// Work on a group of payments. The responses are `PlanDialogResponse::Group`.
 #[derive(Debug)]
-pub enum GroupTask {
-    /// Look up these records as for a plan, but make none.
+pub enum BulkPaymentTask {
+    /// Look up these records at the provider, as planning does, but make no plan.
     LookUp(Vec<RecordId>),
-    /// Look up these records and make one plan for them.
+    /// Look up these records at the provider and make one plan for them.
     Plan(Vec<RecordId>),
     /// Read the approval requests of a plan.
     Review(PlanId),
-    Apply(Box<Confirmed>),
-    Decide(Box<Ruling>),
+    Apply(Box<ConfirmedPlan>),
+    Decide(Box<ApprovalReviewDecision>),
     /// End the running task after its current batch.
     Stop,
 }
@@ -88,46 +88,49 @@ pub enum Effect {
     Open(RecordId),
     /// Find records by any id. The response is `Msg::Found`.
     Find(String),
-    /// Reread a record to build a plan. The response is `GuardMsg::Prepared`.
-    Prepare(Run, RecordId),
-    /// Reread a record right before arming. The response is `GuardMsg::Checked`.
-    Check(Run, RecordId),
+    /// Reread a record to build a plan. The response is `PlanDialogResponse::Prepared`.
+    Prepare(DialogRunNumber, RecordId),
+    /// Reread a record for the final check before an action. The response is `PlanDialogResponse::Checked`.
+    Check(DialogRunNumber, RecordId),
     /// Run the action and reread the record. A look-up goes to the provider, and anything else to
-    /// the database. The response is `GuardMsg::Acted`.
-    Act(Run, Box<Armed>),
+    /// the database. The response is `PlanDialogResponse::Acted`.
+    Act(DialogRunNumber, Box<Armed>),
     /// Make, decide or withdraw an approval request, and reread the record. The response is
-    /// `GuardMsg::Acted`, without evidence.
-    ApprovalAction(Run, Box<ApprovalAction>),
-    Group(Run, GroupTask),
-    /// Write the incident report for this time to files. The response is `Msg::Exported`.
+    /// `PlanDialogResponse::Acted`, without evidence.
+    ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
+    Group(DialogRunNumber, BulkPaymentTask),
+    /// Write the incident report for this time window to files. The response is `Msg::Exported`.
     Report(Window, Box<Snapshot>),
     /// Log that a finding is acknowledged. The response is `Msg::Notice`.
     Acknowledge(Box<Acknowledgement>),
-    /// Read the outcome of an intent from the audit log. The response is `GuardMsg::ReadBack`.
-    ReadBack(Run, LogId),
+    /// Read the outcome of a started action from the audit log. The response is `PlanDialogResponse::ReadBack`.
+    ReadBack(DialogRunNumber, LogId),
     /// Copy text to the clipboard. The response is `Msg::Notice`.
     Copy(String),
     /// Read data for the ticket screen. The response is `Msg::Ticket`.
-    Ticket(TicketWish),
+    Ticket(SupportScreenRequest),
     /// Write new files to the current directory, readable only by their owner. The response is
     /// `Msg::Notice`.
     Export(Vec<ExportFile>),
     /// Log that the console refused something.
-    Refused(RefusedEvent),
+    Refused(RefusedActionEvent),
 }
 
 impl Effect {
-    /// Whether the effect can change anything outside the console, apart from logging a refusal
-    /// or storing the look-ups of a group.
-    pub fn changes_something(&self) -> bool {
+    /// Whether the effect can change anything outside the console, apart from logging a refusal or storing the results
+    /// of bulk provider look-ups.
+    pub fn changes_external_state(&self) -> bool {
         match self {
             Self::Act(..)
             | Self::ApprovalAction(..)
             | Self::Acknowledge(_)
-            | Self::Group(_, GroupTask::Apply(_) | GroupTask::Decide(_)) => true,
+            | Self::Group(_, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_)) => true,
             Self::Group(
                 _,
-                GroupTask::LookUp(_) | GroupTask::Plan(_) | GroupTask::Review(_) | GroupTask::Stop,
+                BulkPaymentTask::LookUp(_)
+                | BulkPaymentTask::Plan(_)
+                | BulkPaymentTask::Review(_)
+                | BulkPaymentTask::Stop,
             )
             | Self::Report(..)
             | Self::Quit

@@ -6,53 +6,54 @@
 use ratatui::Frame;
 
 use crate::effect::Effect;
-use crate::keys::input::{InputGuards, Verdict};
+use crate::keys::input::{AccidentalKeyFilter, KeyPressFilterResult};
 use crate::keys::key::Chord;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope};
-use crate::list::moved;
+use crate::list::position_after_motion;
 use crate::model::Model;
 use crate::msg::Msg;
 use crate::place::{Place, ScreenId};
-use crate::update::pending_tab::{self, PendingTab};
+use crate::update::pending_tab::{self, PendingTabSwitch};
 use crate::update::update;
-use monitor::snapshot::Attention;
+use monitor::snapshot::OperatorAttention;
 use payments::time::{Instant, Now, Seconds};
 
 mod page;
 
 /// Up to this many databases are all polled at the full rate.
-const FEW: usize = 4;
+const MAX_FULL_RATE_DATABASES: usize = 4;
 
-/// After this long without a key, the screen is redrawn only for a message that cannot wait or
-/// after `IDLE_REST`. Drawing is the largest part of an idle console's CPU time.
-const IDLE_AFTER: Seconds = Seconds(30);
-const IDLE_REST: Seconds = Seconds(5);
+/// After this long without a key, the screen is redrawn only for a message that cannot wait or after
+/// `IDLE_REDRAW_INTERVAL`. Drawing is the largest part of an idle console's CPU time.
+const IDLE_TIMEOUT: Seconds = Seconds(30);
+const IDLE_REDRAW_INTERVAL: Seconds = Seconds(5);
 
 #[derive(Debug)]
-pub struct Fleet {
+pub struct MultiDatabaseConsole {
     pub consoles: Vec<Model>,
     /// The index of the visible console, or of the one under the cursor on the summary page.
     pub at: usize,
-    shown: Shown,
-    input: InputGuards,
+    shown: MultiDatabaseView,
+    input: AccidentalKeyFilter,
     touched: Instant,
     drawn: Instant,
-    /// The attention level of the consoles that are not `Attention::Distant`.
-    near: Attention,
+    /// How closely the operator is watching the consoles that are polled at the full rate, which are those that are not
+    /// `OperatorAttention::Distant`.
+    near: OperatorAttention,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Shown {
+enum MultiDatabaseView {
     All,
     One,
 }
 
-impl Fleet {
+impl MultiDatabaseConsole {
     pub fn new(consoles: Vec<Model>) -> Self {
         let shown = if consoles.len() > 1 {
-            Shown::All
+            MultiDatabaseView::All
         } else {
-            Shown::One
+            MultiDatabaseView::One
         };
         let (input, touched, drawn, near) = Default::default();
         let mut fleet = Self {
@@ -64,59 +65,62 @@ impl Fleet {
             drawn,
             near,
         };
-        fleet.show(shown);
+        fleet.switch_view(shown);
         fleet
     }
 
-    fn show(&mut self, shown: Shown) {
+    fn switch_view(&mut self, shown: MultiDatabaseView) {
         self.shown = shown;
-        let are_few = self.consoles.len() <= FEW;
+        let are_few = self.consoles.len() <= MAX_FULL_RATE_DATABASES;
         for (place, console) in self.consoles.iter_mut().enumerate() {
-            let is_close = are_few || (shown == Shown::One && place == self.at);
+            let is_close = are_few || (shown == MultiDatabaseView::One && place == self.at);
             console.world.attention = if is_close {
                 self.near
             } else {
-                Attention::Distant
+                OperatorAttention::Distant
             };
         }
     }
 
-    /// The console that fills the terminal.
-    pub fn on_view(&self) -> Option<&Model> {
+    /// Returns the console that fills the terminal, or `None` while the summary of all databases is shown.
+    pub fn visible_console(&self) -> Option<&Model> {
         self.consoles
             .get(self.at)
-            .filter(|_| self.shown == Shown::One)
+            .filter(|_| self.shown == MultiDatabaseView::One)
     }
 
     /// Whether a message can wait for the next frame. This is true for a poll of a database that is
     /// not visible, and for a poll that does not change the payments at risk on the Overview, which
     /// is redrawn regularly anyway.
-    pub fn can_wait(&self, place: usize, msg: &Msg) -> bool {
+    pub fn can_defer_redraw(&self, place: usize, msg: &Msg) -> bool {
         let Msg::Polled(polled) = msg else {
             return false;
         };
-        let Some(console) = self.on_view().filter(|_| place == self.at) else {
+        let Some(console) = self.visible_console().filter(|_| place == self.at) else {
             return true;
         };
         let polls = console.world.snapshot().zip(polled.result.as_ref().ok());
-        console.is_browsing()
+        console.has_no_dialog_or_prompt()
             && console.place == Place::Screen(ScreenId::OVERVIEW)
             && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
     }
 
     fn is_idle(&self, now: Now) -> bool {
-        IDLE_AFTER.after(self.touched) < now.0
-            && self.consoles.get(self.at).is_some_and(Model::is_browsing)
+        IDLE_TIMEOUT.after(self.touched) < now.0
+            && self
+                .consoles
+                .get(self.at)
+                .is_some_and(Model::has_no_dialog_or_prompt)
     }
 
     /// Returns the time of the next frame if nothing else happens.
-    pub fn next_wake(&self, now: Now) -> Instant {
+    pub fn next_redraw_time(&self, now: Now) -> Instant {
         let due = self
             .consoles
             .get(self.at)
-            .map_or(now.0, |console| console.next_wake(now));
+            .map_or(now.0, |console| console.next_redraw_time(now));
         if self.is_idle(now) {
-            due.max(IDLE_REST.after(self.drawn.min(now.0)))
+            due.max(IDLE_REDRAW_INTERVAL.after(self.drawn.min(now.0)))
         } else {
             due
         }
@@ -132,29 +136,34 @@ impl Fleet {
             self.drawn = now.0;
         }
         let near = if self.is_idle(now) {
-            Attention::Unattended
+            OperatorAttention::Unattended
         } else {
-            Attention::Close
+            OperatorAttention::Close
         };
         if std::mem::replace(&mut self.near, near) != near {
-            self.show(self.shown);
+            self.switch_view(self.shown);
         }
-        let may_leave = self.consoles.len() > 1 && self.on_view().is_some_and(Model::is_browsing);
+        let may_leave = self.consoles.len() > 1
+            && self
+                .visible_console()
+                .is_some_and(Model::has_no_dialog_or_prompt);
         match (&msg, self.shown) {
             (Msg::Resized(width, height), _) => {
                 self.consoles
                     .iter_mut()
                     .for_each(|one| one.world.size = (*width, *height));
             }
-            (Msg::Key(chord), Shown::All) => return self.press(*chord, now),
-            (Msg::Key(chord), Shown::One)
-                if self.input.judge(*chord, now) == Verdict::Counts
-                    && may_leave
-                    && *chord == Chord::char('0') =>
-            {
-                self.show(Shown::All);
+            (Msg::Key(chord), MultiDatabaseView::All) => {
+                return self.on_summary_page_key(*chord, now);
             }
-            (Msg::Paste(_), Shown::All) => {}
+            (Msg::Key(chord), MultiDatabaseView::One)
+                if self.input.classify_key_press(*chord, now) == KeyPressFilterResult::Counts
+                    && may_leave
+                    && *chord == Chord::from_char('0') =>
+            {
+                self.switch_view(MultiDatabaseView::All);
+            }
+            (Msg::Paste(_), MultiDatabaseView::All) => {}
             _ => {
                 return self
                     .consoles
@@ -174,60 +183,65 @@ impl Fleet {
         };
         let effects = update(
             busy,
-            Msg::Notice(crate::texts::STILL_WRITING.to_owned()),
+            Msg::Notice(crate::texts::EXPORT_IN_PROGRESS_NOTICE.to_owned()),
             now,
         );
         self.at = place;
-        self.show(Shown::One);
+        self.switch_view(MultiDatabaseView::One);
         effects
     }
 
     /// Handles a key on the summary page.
-    fn press(&mut self, chord: Chord, now: Now) -> Vec<Effect> {
+    fn on_summary_page_key(&mut self, chord: Chord, now: Now) -> Vec<Effect> {
         let Some(console) = self.consoles.get(self.at) else {
             return vec![Effect::Quit];
         };
-        let chord = console.shipped(chord);
-        let key = match keymap::lookup(&[Scope::Fleet, Scope::Moving, Scope::Global], chord) {
-            _ if self.input.judge(chord, now) != Verdict::Counts || chord == Chord::char('0') => {
-                return Vec::new();
-            }
-            Some(Command::Row(RowCommand::Move(motion))) => {
-                self.at = moved(self.at, motion, 10, self.consoles.len() - 1);
-                return Vec::new();
-            }
-            Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => return self.quit(now),
-            Some(Command::App(AppCommand::Redraw)) => return vec![Effect::Redraw],
-            Some(Command::App(AppCommand::Copy)) => {
-                return vec![Effect::Copy(page::text(&self.consoles, now))];
-            }
-            Some(Command::Row(RowCommand::Enter)) => Chord::char('1'),
-            Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
-            Some(_) | None => return Vec::new(),
-        };
+        let chord = console.translate_custom_key(chord);
+        let key =
+            match keymap::command_for_key(&[Scope::Fleet, Scope::Moving, Scope::Global], chord) {
+                _ if self.input.classify_key_press(chord, now) != KeyPressFilterResult::Counts
+                    || chord == Chord::from_char('0') =>
+                {
+                    return Vec::new();
+                }
+                Some(Command::Row(RowCommand::Move(motion))) => {
+                    self.at = position_after_motion(self.at, motion, 10, self.consoles.len() - 1);
+                    return Vec::new();
+                }
+                Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => {
+                    return self.quit(now);
+                }
+                Some(Command::App(AppCommand::Redraw)) => return vec![Effect::Redraw],
+                Some(Command::App(AppCommand::Copy)) => {
+                    return vec![Effect::Copy(page::summary_page_text(&self.consoles, now))];
+                }
+                Some(Command::Row(RowCommand::Enter)) => Chord::from_char('1'),
+                Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
+                Some(_) | None => return Vec::new(),
+            };
         // On the ticket screen, a digit that opens no other tab would start a search.
-        let is_only_text =
-            console.starts_search(key, now) && PendingTab::of(console, key, now).is_none();
-        self.show(Shown::One);
+        let is_only_text = console.key_starts_ticket_search(key, now)
+            && PendingTabSwitch::from_digit_key(console, key, now).is_none();
+        self.switch_view(MultiDatabaseView::One);
         if is_only_text {
             return Vec::new();
         }
         let mut effects = self.update(self.at, Msg::Key(key), now);
         // A digit on this page names a tab, even if the console was left on the ticket screen.
         if let Some(console) = self.consoles.get_mut(self.at) {
-            let out = pending_tab::open(console);
-            effects.extend(console.apply(out, now));
+            let out = pending_tab::apply_pending_tab_switch(console);
+            effects.extend(console.apply_ui_requests(out, now));
         }
         effects
     }
 
-    pub fn view(&self, frame: &mut Frame<'_>, now: Now) {
-        let Some(console) = self.on_view() else {
-            return page::view(&self.consoles, self.at, frame, now);
+    pub fn draw(&self, frame: &mut Frame<'_>, now: Now) {
+        let Some(console) = self.visible_console() else {
+            return page::draw_summary_page(&self.consoles, self.at, frame, now);
         };
-        crate::view::view(console, frame, now);
-        if self.consoles.len() > 1 && console.is_browsing() {
-            page::way_back(&self.consoles, console, frame, now);
+        crate::view::draw_frame(console, frame, now);
+        if self.consoles.len() > 1 && console.has_no_dialog_or_prompt() {
+            page::draw_other_databases_hint(&self.consoles, console, frame, now);
         }
     }
 }

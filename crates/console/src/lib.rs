@@ -4,7 +4,7 @@
 //! use no runtime, database, terminal or clock, so a test can check a key by comparing its effects.
 //!
 //! The caller must send [`msg::Msg::Drawn`] after each frame, send [`msg::Msg::Wake`] no later than
-//! `Model::next_wake`, and run the effects without awaiting them.
+//! `Model::next_redraw_time`, and run the effects without awaiting them.
 
 mod dashboard;
 pub mod decision;
@@ -35,5 +35,5 @@ pub use effect::Effect;
 pub use model::Model;
 pub use msg::Msg;
 pub use update::update;
-pub use view::view;
-pub use world::{Acting, Setup, World};
+pub use view::draw_frame;
+pub use world::{ConsoleData, ConsoleSettings, WriteMode};

@@ -25,9 +25,9 @@ impl<Id> Default for ListState<Id> {
     }
 }
 
-/// Whether a person is reading the list.
+/// Whether the rows of a list stay in place, because a person is reading it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reading {
+pub enum FreezeRowOrder {
     /// Rows stay in place, and new rows are only counted.
     Yes,
     /// New rows are added and the list is sorted.
@@ -36,9 +36,9 @@ pub enum Reading {
 
 impl<Id: Clone + PartialEq> ListState<Id> {
     /// Updates the list with the current rows, given in sorted order.
-    pub fn sync(&mut self, wanted: Vec<Id>, reading: Reading) {
-        let place = self.position();
-        if reading == Reading::No || self.order.is_empty() {
+    pub fn sync_rows(&mut self, wanted: Vec<Id>, reading: FreezeRowOrder) {
+        let place = self.cursor_index();
+        if reading == FreezeRowOrder::No || self.order.is_empty() {
             self.arrived = 0;
             self.order = wanted;
         } else {
@@ -60,8 +60,8 @@ impl<Id: Clone + PartialEq> ListState<Id> {
         }
     }
 
-    /// Rows in their order.
-    pub fn order(&self) -> &[Id] {
+    /// Returns the ids of the rows, in display order.
+    pub fn row_order(&self) -> &[Id] {
         &self.order
     }
 
@@ -71,17 +71,17 @@ impl<Id: Clone + PartialEq> ListState<Id> {
     }
 
     /// Returns the index of the cursor.
-    pub fn position(&self) -> Option<usize> {
+    pub fn cursor_index(&self) -> Option<usize> {
         let cursor = self.cursor.as_ref()?;
         self.order.iter().position(|id| id == cursor)
     }
 
     /// Returns the number of new rows that are not shown yet.
-    pub fn arrived(&self) -> usize {
+    pub fn hidden_new_row_count(&self) -> usize {
         self.arrived
     }
 
-    /// Puts the cursor on a row, if it is there.
+    /// Puts the cursor on the row with this id, if the list has it.
     pub fn select(&mut self, id: &Id) {
         if self.order.contains(id) {
             self.cursor = Some(id.clone());
@@ -105,13 +105,13 @@ impl<Id: Clone + PartialEq> Cursor for ListState<Id> {
 
     fn go(&mut self, motion: Motion, page: usize) {
         let last = self.order.len().saturating_sub(1);
-        let to = moved(self.position().unwrap_or(0), motion, page, last);
+        let to = position_after_motion(self.cursor_index().unwrap_or(0), motion, page, last);
         self.cursor = self.order.get(to).cloned();
     }
 }
 
-/// A position after a motion, between 0 and `last`.
-pub fn moved(from: usize, motion: Motion, page: usize, last: usize) -> usize {
+/// Returns the position after a motion, between 0 and `last`.
+pub fn position_after_motion(from: usize, motion: Motion, page: usize, last: usize) -> usize {
     let page = page.max(1);
     let half = (page / 2).max(1);
     match motion {
@@ -134,16 +134,20 @@ mod tests {
     #[test]
     fn rows_keep_their_place_and_new_ones_are_announced() {
         let mut list = ListState::default();
-        list.sync(vec![1, 2, 3], Reading::Yes);
+        list.sync_rows(vec![1, 2, 3], FreezeRowOrder::Yes);
         list.select(&2);
-        list.sync((1..=53).rev().collect(), Reading::Yes);
+        list.sync_rows((1..=53).rev().collect(), FreezeRowOrder::Yes);
         assert_eq!(
-            (list.order(), list.cursor(), list.arrived()),
+            (list.row_order(), list.cursor(), list.hidden_new_row_count()),
             (&[1, 2, 3][..], Some(&2), 50)
         );
-        list.sync((1..=53).rev().collect(), Reading::No);
+        list.sync_rows((1..=53).rev().collect(), FreezeRowOrder::No);
         assert_eq!(
-            (list.cursor(), list.position(), list.arrived()),
+            (
+                list.cursor(),
+                list.cursor_index(),
+                list.hidden_new_row_count()
+            ),
             (Some(&2), Some(51), 0)
         );
     }
@@ -151,20 +155,20 @@ mod tests {
     #[test]
     fn a_row_that_left_leaves_the_cursor_on_its_neighbour_and_says_so() {
         let mut list = ListState::default();
-        list.sync(vec![1, 2, 3], Reading::Yes);
+        list.sync_rows(vec![1, 2, 3], FreezeRowOrder::Yes);
         list.select(&2);
-        list.sync(vec![1, 3], Reading::Yes);
+        list.sync_rows(vec![1, 3], FreezeRowOrder::Yes);
         assert_eq!(list.cursor(), Some(&3));
         assert!(list.take_gone());
         assert!(!list.take_gone());
-        list.sync(vec![], Reading::Yes);
+        list.sync_rows(vec![], FreezeRowOrder::Yes);
         assert_eq!(list.cursor(), None);
     }
 
     #[test]
     fn motions_stay_inside() {
-        assert_eq!(moved(3, Motion::PageDown, 10, 5), 5);
-        assert_eq!(moved(3, Motion::HalfUp, 10, 5), 0);
-        assert_eq!(moved(0, Motion::Down, 0, 0), 0);
+        assert_eq!(position_after_motion(3, Motion::PageDown, 10, 5), 5);
+        assert_eq!(position_after_motion(3, Motion::HalfUp, 10, 5), 0);
+        assert_eq!(position_after_motion(0, Motion::Down, 0, 0), 0);
     }
 }

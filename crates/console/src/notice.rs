@@ -4,10 +4,10 @@ use crate::ui::Role;
 use payments::time::{Instant, Now, Seconds};
 
 /// The time for which a notice is shown.
-const STAYS: Seconds = Seconds(8);
+const NOTICE_DURATION: Seconds = Seconds(8);
 
-/// The time for which the result of slow work is shown, because nobody watches for it.
-const SLOW_RESULT_DURATION: Seconds = Seconds(120);
+/// How long a notice about the result of slow work is shown. It is long because nobody watches for the result.
+const SLOW_TASK_NOTICE_DURATION: Seconds = Seconds(120);
 
 /// A message that is shown for a limited time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,14 +22,14 @@ impl Notice {
         Self {
             text: text.into(),
             role: Role::Info,
-            until: STAYS.after(now.0),
+            until: NOTICE_DURATION.after(now.0),
         }
     }
 
     /// Creates the message that slow work has ended, such as writing a report.
-    pub fn slow_result(text: impl Into<String>, now: Now) -> Self {
+    pub fn for_finished_slow_task(text: impl Into<String>, now: Now) -> Self {
         Self {
-            until: SLOW_RESULT_DURATION.after(now.0),
+            until: SLOW_TASK_NOTICE_DURATION.after(now.0),
             ..Self::info(text, now)
         }
     }
@@ -39,16 +39,16 @@ impl Notice {
         Self {
             text: text.into(),
             role: Role::Caution,
-            until: STAYS.after(now.0),
+            until: NOTICE_DURATION.after(now.0),
         }
     }
 
-    /// Whether it is still to be shown.
-    pub fn is_current(&self, now: Now) -> bool {
+    /// Whether the notice is still to be shown.
+    pub fn is_visible(&self, now: Now) -> bool {
         now.0 < self.until
     }
 
-    pub fn until(&self) -> Instant {
+    pub fn expires_at(&self) -> Instant {
         self.until
     }
 }

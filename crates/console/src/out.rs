@@ -3,7 +3,7 @@
 
 use crate::effect::Effect;
 use crate::notice::Notice;
-use crate::place::{Focus, Place, ScreenId};
+use crate::place::{Place, ScreenFocusTarget, ScreenId};
 use guard::action::Request;
 use guard::saved_plan::PlanId;
 use payments::ids::{ApprovalId, RecordId};
@@ -11,16 +11,16 @@ use payments::time::Now;
 
 #[derive(Debug, Default)]
 #[must_use]
-pub struct Out {
+pub struct UiRequests {
     pub effects: Vec<Effect>,
-    pub go: Option<Go>,
-    pub open: Option<Open>,
+    pub go: Option<Navigation>,
+    pub open: Option<DialogToOpen>,
     pub say: Option<Notice>,
-    pub mark: Option<MarkChange>,
+    pub mark: Option<RecordSelectionChange>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MarkChange {
+pub enum RecordSelectionChange {
     /// Marks or unmarks a record.
     Toggle(RecordId),
     Remove(Vec<RecordId>),
@@ -28,19 +28,19 @@ pub enum MarkChange {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Go {
+pub enum Navigation {
     To(Place),
     /// Go to a part of a screen.
-    Into(ScreenId, Focus),
+    Into(ScreenId, ScreenFocusTarget),
     /// Move by this many records in the list from which the record was opened.
     Neighbour(isize),
 }
 
 /// The dialog to open next.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Open {
+pub enum DialogToOpen {
     Nothing,
-    /// The approval request from which this record's menu was opened, if there is one.
+    /// Returns to the approval request from which this record's menu was opened, if there is one.
     Before(RecordId),
     Menu(RecordId),
     Plan(Request, RecordId),
@@ -58,23 +58,23 @@ pub enum Open {
     FindBox,
 }
 
-impl Out {
+impl UiRequests {
     pub fn none() -> Self {
         Self::default()
     }
 
-    pub fn to(place: Place) -> Self {
-        Go::To(place).into()
+    pub fn navigate_to(place: Place) -> Self {
+        Navigation::To(place).into()
     }
 
-    pub fn info(text: impl Into<String>, now: Now) -> Self {
+    pub fn info_notice(text: impl Into<String>, now: Now) -> Self {
         Self {
             say: Some(Notice::info(text, now)),
             ..Self::none()
         }
     }
 
-    pub fn caution(text: impl Into<String>, now: Now) -> Self {
+    pub fn caution_notice(text: impl Into<String>, now: Now) -> Self {
         Self {
             say: Some(Notice::caution(text, now)),
             ..Self::none()
@@ -82,34 +82,39 @@ impl Out {
     }
 
     /// Opens a record, or says why the row has none.
-    pub fn record_or(id: Option<RecordId>, from: ScreenId, why_not: &str, now: Now) -> Self {
+    pub fn open_record_or_explain(
+        id: Option<RecordId>,
+        from: ScreenId,
+        why_not: &str,
+        now: Now,
+    ) -> Self {
         id.map_or_else(
-            || Self::info(why_not, now),
-            |id| Self::to(Place::Record(id, from)),
+            || Self::info_notice(why_not, now),
+            |id| Self::navigate_to(Place::Record(id, from)),
         )
     }
 
-    pub fn and(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {
+    pub fn with_effects(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {
         self.effects.extend(effects);
         self
     }
 
-    pub fn closing(self) -> Self {
+    pub fn with_dialog_closed(self) -> Self {
         Self {
-            open: Some(Open::Nothing),
+            open: Some(DialogToOpen::Nothing),
             ..self
         }
     }
 }
 
-impl From<Effect> for Out {
+impl From<Effect> for UiRequests {
     fn from(effect: Effect) -> Self {
-        Self::none().and([effect])
+        Self::none().with_effects([effect])
     }
 }
 
-impl From<Go> for Out {
-    fn from(go: Go) -> Self {
+impl From<Navigation> for UiRequests {
+    fn from(go: Navigation) -> Self {
         Self {
             go: Some(go),
             ..Self::none()
@@ -117,8 +122,8 @@ impl From<Go> for Out {
     }
 }
 
-impl From<Open> for Out {
-    fn from(open: Open) -> Self {
+impl From<DialogToOpen> for UiRequests {
+    fn from(open: DialogToOpen) -> Self {
         Self {
             open: Some(open),
             ..Self::none()

@@ -1,6 +1,6 @@
 //! Navigation: screens, record pages and their history.
 
-use crate::world::open_payments::Selection;
+use crate::world::open_payments::OverviewPaymentGroup;
 use payments::ids::RecordId;
 
 /// A screen, by the digit that opens it.
@@ -10,20 +10,20 @@ pub struct ScreenId(pub char);
 /// The screens that other screens link to.
 impl ScreenId {
     pub const OVERVIEW: Self = Self('1');
-    pub const STUCK: Self = Self('2');
-    pub const UNKNOWN: Self = Self('3');
-    pub const CONFLICTS: Self = Self('4');
+    pub const STUCK_PAYMENTS: Self = Self('2');
+    pub const UNKNOWN_OUTCOME: Self = Self('3');
+    pub const KEY_CONFLICTS: Self = Self('4');
     pub const RULES: Self = Self('5');
     pub const SETTLEMENT: Self = Self('6');
-    pub const TICKET: Self = Self('7');
-    pub const LOG: Self = Self('8');
+    pub const SUPPORT_TICKET: Self = Self('7');
+    pub const AUDIT_LOG: Self = Self('8');
 }
 
 /// The part of a screen that is to be shown.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Focus {
+pub enum ScreenFocusTarget {
     Whole,
-    Payments(Selection),
+    Payments(OverviewPaymentGroup),
     Rule(String),
     Record(RecordId),
     /// The rows that match this filter.
@@ -36,22 +36,25 @@ pub enum Place {
     Screen(ScreenId),
     /// One record, opened from a screen.
     Record(RecordId, ScreenId),
-    /// The answer to a customer's question about a record, opened from a screen.
+    /// The page that answers whether a record's customer was charged twice, and the screen from which it was opened.
     Ticket(RecordId, ScreenId),
 }
 
 impl Place {
     /// The record that is open.
-    pub fn record(&self) -> Option<&RecordId> {
+    pub fn open_record_id(&self) -> Option<&RecordId> {
         match self {
             Self::Record(id, _) | Self::Ticket(id, _) => Some(id),
             Self::Screen(_) => None,
         }
     }
 
-    /// Whether typed or pasted text goes to the find box here.
+    /// Whether typed or pasted text goes to the support search box on this page.
     pub fn takes_search_text(&self) -> bool {
-        matches!(self, Self::Screen(ScreenId::TICKET) | Self::Ticket(..))
+        matches!(
+            self,
+            Self::Screen(ScreenId::SUPPORT_TICKET) | Self::Ticket(..)
+        )
     }
 
     /// The screen that is shown, or that the shown record was opened from.
@@ -62,12 +65,12 @@ impl Place {
     }
 }
 
-/// Places before and after the current one.
+/// The pages that were visited before and after the current one, for going back and forward.
 #[derive(Debug, Default)]
-pub struct Past {
-    /// Earlier places, the latest last.
+pub struct NavigationHistory {
+    /// The pages that were visited earlier, the latest last.
     pub back: Vec<Place>,
-    /// The places that `]` goes to, the next one last.
+    /// The pages that the forward key `]` goes to, the next one last.
     pub forward: Vec<Place>,
 }
 
@@ -75,14 +78,14 @@ pub struct Past {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TimeFormat {
     Ages,
-    /// As UTC.
+    /// Times are shown in UTC.
     Utc,
 }
 
 impl TimeFormat {
-    /// Returns the other one.
+    /// Returns the other time format.
     #[must_use]
-    pub fn other(self) -> Self {
+    pub fn toggled(self) -> Self {
         match self {
             Self::Ages => Self::Utc,
             Self::Utc => Self::Ages,

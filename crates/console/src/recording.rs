@@ -4,20 +4,20 @@
 //! so nothing has to be found and hidden on the screen. The second model only draws, and its
 //! effects are dropped.
 
-use crate::out::Out;
+use crate::out::UiRequests;
 use crate::place::Place;
-use crate::world::Setup;
+use crate::world::ConsoleSettings;
 use ratatui::Frame;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::model::Model;
-use super::msg::{Msg, Polled};
+use super::msg::{Msg, SnapshotPollResult};
 use super::update::update;
-use super::view::view;
+use super::view::draw_frame;
 use crate::keys::key::{Chord, Key};
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::time::Now;
 
 mod case;
@@ -29,15 +29,15 @@ mod typed;
 #[derive(Debug)]
 pub struct MaskedConsole {
     model: Model,
-    masks: Masks,
+    masks: SensitiveDataMasker,
 }
 
 impl MaskedConsole {
     /// Creates the masked console from the real console's setup.
-    pub fn new(setup: Setup) -> Self {
+    pub fn new(setup: ConsoleSettings) -> Self {
         Self {
             model: Model::new(setup),
-            masks: Masks::default(),
+            masks: SensitiveDataMasker::default(),
         }
     }
 
@@ -46,99 +46,110 @@ impl MaskedConsole {
     }
 
     /// Draws the real console's screen with all private data masked.
-    pub fn view(&self, frame: &mut Frame<'_>, now: Now) {
-        view(&self.model, frame, now);
+    pub fn draw(&self, frame: &mut Frame<'_>, now: Now) {
+        draw_frame(&self.model, frame, now);
     }
 
-    /// Handles a message just before the real console does.
-    pub fn observe(&mut self, real: &Model, msg: &Msg, now: Now) {
-        let opened = typed::opens(real, msg).and_then(|id| self.masked(&id));
-        if let Some(msg) = self.without_free_text(real, msg, now) {
+    /// Applies a masked copy of a message to the recording's console, just before the real console handles it.
+    pub fn mirror_message(&mut self, real: &Model, msg: &Msg, now: Now) {
+        let opened =
+            typed::record_opened_by_command(real, msg).and_then(|id| self.masked_copy(&id));
+        if let Some(msg) = self.masked_message(real, msg, now) {
             drop(update(&mut self.model, msg, now));
         }
         if let Some(id) = opened {
             self.model
                 .commands
                 .push(format!("open {} {}", id.scope, id.key));
-            self.model
-                .apply(Out::to(Place::Record(id, self.model.place.screen())), now);
+            self.model.apply_ui_requests(
+                UiRequests::navigate_to(Place::Record(id, self.model.place.screen())),
+                now,
+            );
         }
     }
 
     /// Masks a message. Returns `None` if that fails, so that the recording shows less and never
     /// more.
-    fn without_free_text(&mut self, real: &Model, msg: &Msg, now: Now) -> Option<Msg> {
+    fn masked_message(&mut self, real: &Model, msg: &Msg, now: Now) -> Option<Msg> {
         Some(match msg {
             // The command's arguments are masked in this model, so its line is closed instead of
             // run.
-            Msg::Key(_) if typed::opens(real, msg).is_some() => Msg::Key(Chord::plain(Key::Esc)),
-            Msg::Key(chord) => Msg::Key(typed::key(real, &self.model, *chord, now)),
-            Msg::Paste(text) => Msg::Paste(typed::paste(real, text)),
+            Msg::Key(_) if typed::record_opened_by_command(real, msg).is_some() => {
+                Msg::Key(Chord::without_modifier(Key::Esc))
+            }
+            Msg::Key(chord) => Msg::Key(typed::mask_key_press(real, &self.model, *chord, now)),
+            Msg::Paste(text) => Msg::Paste(typed::mask_pasted_text(real, text)),
             Msg::Focus => Msg::Focus,
             Msg::Resumed => Msg::Resumed,
             Msg::Resized(columns, rows) => Msg::Resized(*columns, *rows),
             Msg::Drawn => Msg::Drawn,
             Msg::Wake => Msg::Wake,
-            Msg::Connected(facts) => Msg::Connected(self.masked(facts)?),
-            Msg::Polled(Polled {
+            Msg::Connected(facts) => Msg::Connected(self.masked_copy(facts)?),
+            Msg::Polled(SnapshotPollResult {
                 generation,
                 result,
                 next_try,
             }) => {
                 let mut result = result.as_deref().cloned().map_err(Clone::clone);
                 if let Ok(snapshot) = &mut result {
-                    free_text::of_snapshot(snapshot);
+                    free_text::mask_snapshot(snapshot);
                 }
-                Msg::Polled(Polled {
+                Msg::Polled(SnapshotPollResult {
                     generation: *generation,
-                    result: self.masked(&result)?.map(Into::into),
+                    result: self.masked_copy(&result)?.map(Into::into),
                     next_try: *next_try,
                 })
             }
             Msg::RecordFacts(id, read) => {
                 let mut read = read.clone();
                 if let Ok(Some(facts)) = &mut read {
-                    free_text::of_facts(facts);
+                    free_text::mask_record_free_text(facts);
                 }
-                Msg::RecordFacts(self.masked(id)?, self.masked(&read)?)
+                Msg::RecordFacts(self.masked_copy(id)?, self.masked_copy(&read)?)
             }
-            Msg::Found(text, found) => Msg::Found(typed::stand_in(text), self.masked(found)?),
+            Msg::Found(text, found) => {
+                Msg::Found(typed::masked_text(text), self.masked_copy(found)?)
+            }
             Msg::Guard(run, response) => {
                 let mut response = response.clone();
-                free_text::mask_response(&mut response);
-                Msg::Guard(*run, self.masked(&response)?)
+                free_text::mask_plan_dialog_response(&mut response);
+                Msg::Guard(*run, self.masked_copy(&response)?)
             }
             Msg::Ticket(response) => {
                 let mut response = response.clone();
-                case::mask_response(&mut response);
-                Msg::Ticket(self.masked(&response)?)
+                case::mask_ticket_response(&mut response);
+                Msg::Ticket(self.masked_copy(&response)?)
             }
             Msg::Notice(text) => Msg::Notice(
                 self.masks
-                    .hide(&free_text::mask_notice(text, real))
+                    .mask_text(&free_text::mask_notice(text, real))
                     .into_owned(),
             ),
-            Msg::Exported(text) => Msg::Exported(self.masks.hide(text).into_owned()),
+            Msg::Exported(text) => Msg::Exported(self.masks.mask_text(text).into_owned()),
             Msg::Terminate => Msg::Terminate,
         })
     }
 
     /// Masks every string in a value.
-    fn masked<T: Serialize + DeserializeOwned>(&mut self, value: &T) -> Option<T> {
+    fn masked_copy<T: Serialize + DeserializeOwned>(&mut self, value: &T) -> Option<T> {
         let mut value = serde_json::to_value(value).ok()?;
-        self.mask(&mut value);
+        self.mask_json_strings(&mut value);
         serde_json::from_value(value).ok()
     }
 
-    fn mask(&mut self, value: &mut Value) {
+    fn mask_json_strings(&mut self, value: &mut Value) {
         match value {
             Value::String(text) => {
-                if let std::borrow::Cow::Owned(hidden) = self.masks.hide(text) {
+                if let std::borrow::Cow::Owned(hidden) = self.masks.mask_text(text) {
                     *text = hidden;
                 }
             }
-            Value::Array(items) => items.iter_mut().for_each(|item| self.mask(item)),
-            Value::Object(fields) => fields.values_mut().for_each(|field| self.mask(field)),
+            Value::Array(items) => items
+                .iter_mut()
+                .for_each(|item| self.mask_json_strings(item)),
+            Value::Object(fields) => fields
+                .values_mut()
+                .for_each(|field| self.mask_json_strings(field)),
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
     }

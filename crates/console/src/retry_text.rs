@@ -2,33 +2,39 @@
 //! and the audit log all use it.
 
 use crate::decision;
-use crate::screen::record::next_lines;
-use crate::sides::{Meant, sides};
-use crate::ui::widgets::rows::not_known;
+use crate::screen::record::next_recovery_step_lines;
+use crate::sides::{PlannedEffectExpectation, planned_vs_verified_lines};
+use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, Role, Span};
-use crate::world::World;
-use crate::world::retry_requests::ObservedRetry;
+use crate::world::ConsoleData;
+use crate::world::retry_requests::TrackedRetryRequest;
 use guard::approval::{
-    CameOf, ResumeRequest, ResumeState, WAITING_FOR_SERVICE, decision_result, retry_result,
+    CameOf, ResumeRequest, ResumeState, WAITING_FOR_SERVICE, verify_resume_decision_result,
+    verify_retry_result,
 };
 use monitor::snapshot::Snapshot;
 use payments::ids::{RecordId, ResumeId};
-use payments::time::{Now, Seconds, age, clock, dated, format_duration, until};
+use payments::time::{
+    Now, Seconds, age, format_duration, format_time_dated_unless_today, format_time_of_day,
+    time_until,
+};
 
-/// The number of requests that the audit screen lists.
-const LISTED: usize = 5;
+/// The maximum number of retry requests that the audit screen lists.
+const MAX_RETRY_REQUESTS_LISTED: usize = 5;
 
-/// Describes the state of a record's newest request in up to three lines.
-pub fn state_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
+/// Describes the state of a record's newest retry request in up to three lines.
+pub fn retry_state_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     world
         .retry_requests
-        .get(id)
-        .map_or_else(Vec::new, |seen| lines_of(world, seen, now))
+        .newest_for_record(id)
+        .map_or_else(Vec::new, |seen| {
+            last_seen_retry_state_lines(world, seen, now)
+        })
 }
 
-/// Describes the request that was made after `before`, or says that it has not been read yet.
-pub fn made_lines(
-    world: &World,
+/// Describes the retry request that was made after the request `before`, or says that it has not been read yet.
+pub fn new_retry_request_lines(
+    world: &ConsoleData,
     id: &RecordId,
     before: Option<ResumeId>,
     width: usize,
@@ -36,22 +42,22 @@ pub fn made_lines(
 ) -> Vec<Line> {
     let Some(seen) = world
         .retry_requests
-        .get(id)
+        .newest_for_record(id)
         .filter(|seen| Some(seen.request.number) > before)
     else {
-        return vec![not_known(
+        return vec![data_unavailable_line(
             "the state of the request",
             "no poll has returned it yet",
         )];
     };
-    let mut lines = lines_of(world, seen, now);
-    lines.extend(came_of_lines(world, id, width, now));
+    let mut lines = last_seen_retry_state_lines(world, seen, now);
+    lines.extend(retry_verification_lines(world, id, width, now));
     if seen.request.state == ResumeState::Unanswered {
-        lines.extend(next_lines(world, id, now));
+        lines.extend(next_recovery_step_lines(world, id, now));
     }
     if seen.request.waits_for_service() {
-        lines.extend(decision::instruction_lines(world, id, now));
-        lines.extend(decision::advice_line(world, id));
+        lines.extend(decision::application_instruction_lines(world, id, now));
+        lines.extend(decision::enable_direct_writes_hint_line(world, id));
     } else if seen.request.state.is_open() {
         lines.push(Line::new(
             Role::Dim,
@@ -62,14 +68,18 @@ pub fn made_lines(
     lines
 }
 
-fn lines_of(world: &World, seen: &ObservedRetry, now: Now) -> Vec<Line> {
-    let Some(why) = world.retry_data_warning(seen, now) else {
-        return known_lines(world, &seen.request, now);
+fn last_seen_retry_state_lines(
+    world: &ConsoleData,
+    seen: &TrackedRetryRequest,
+    now: Now,
+) -> Vec<Line> {
+    let Some(why) = world.stale_retry_request_warning(seen, now) else {
+        return current_retry_state_lines(world, &seen.request, now);
     };
     let last = format!(
         "{} at {}",
-        state_label(seen.request.state),
-        clock(seen.read_at)
+        retry_state_label(seen.request.state),
+        format_time_of_day(seen.read_at)
     );
     let risk = if seen.request.is_retry() {
         " It may be charging."
@@ -78,16 +88,16 @@ fn lines_of(world: &World, seen: &ObservedRetry, now: Now) -> Vec<Line> {
     };
     vec![
         Line::new(Role::Unknown, " ? Released to the service, state NOT KNOWN")
-            .then(format!("  {}: {why}.", seen.request.number)),
+            .append_plain(format!("  {}: {why}.", seen.request.number)),
         Line::plain(format!("   Last seen {last}.{risk} Do not charge by hand.")),
     ]
 }
 
-fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
+fn current_retry_state_lines(world: &ConsoleData, request: &ResumeRequest, now: Now) -> Vec<Line> {
     if !request.is_retry() {
-        return decision::state_lines(request, world.db_now(now));
+        return decision::resume_decision_state_lines(request, world.database_time_for_ages(now));
     }
-    let (at, number) = (world.db_now(now), request.number);
+    let (at, number) = (world.database_time_for_ages(now), request.number);
     let (worker, ago) = (
         request.worker.as_deref().unwrap_or("a recoverer"),
         format_duration(age(request.at, at)),
@@ -99,63 +109,69 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
     let end = || {
         format!(
             "until {} ({} left)",
-            dated(request.not_after, at),
-            format_duration(until(request.not_after, at))
+            format_time_dated_unless_today(request.not_after, at),
+            format_duration(time_until(request.not_after, at))
         )
     };
     match request.state {
         ResumeState::Waiting => vec![
-            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).then(format!(
-                "  {number} by {}: waiting for the recoverer, {}.",
-                request.operator,
-                end()
-            )),
+            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).append_plain(
+                format!(
+                    "  {number} by {}: waiting for the recoverer, {}.",
+                    request.operator,
+                    end()
+                ),
+            ),
         ],
         ResumeState::Unanswered => vec![
-            Line::new(Role::Caution, " ! NOT CLAIMED").then(format!(
+            Line::new(Role::Caution, " ! NOT CLAIMED").append_plain(format!(
                 "  {number} was released for retry {ago} ago by {}. No recoverer has claimed it; \
                  it is open {}.",
                 request.operator,
                 end()
             )),
-            Line::plain(format!("   {}", whom_to_call(world, now))),
+            Line::plain(format!("   {}", recovery_worker_contact_text(world, now))),
         ],
         ResumeState::Taken
             if world
-                .record(&request.id)
+                .newest_record_version(&request.id)
                 .is_some_and(|record| !record.lease.is_live(at)) =>
         {
             vec![
-                Line::new(Role::Unknown, format!(" ? Released for retry {ago} ago")).then(format!(
-                    "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
+                Line::new(Role::Unknown, format!(" ? Released for retry {ago} ago")).append_plain(
+                    format!(
+                        "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
                  reported no result.",
-                    format_duration(age(request.state_at, at))
-                )),
+                        format_duration(age(request.state_at, at))
+                    ),
+                ),
                 Line::plain(
                     "   The worker may have crashed after charging. Do not charge by hand.",
                 ),
             ]
         }
         ResumeState::Taken => vec![
-            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).then(format!(
-                "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
-                format_duration(age(request.state_at, at))
-            )),
+            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).append_plain(
+                format!(
+                    "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
+                    format_duration(age(request.state_at, at))
+                ),
+            ),
             Line::plain("   The retry cannot be withdrawn any more. Do not charge by hand."),
         ],
         ResumeState::Finished if request.worker.is_none() => {
-            vec![Line::new(Role::Good, "ok FINISHED").then(format!(
+            vec![Line::new(Role::Good, "ok FINISHED").append_plain(format!(
                 "  {number}: your tables show that the payment has ended."
             ))]
         }
-        ResumeState::Finished => vec![Line::new(Role::Good, "ok FINISHED").then(format!(
+        ResumeState::Finished => vec![Line::new(Role::Good, "ok FINISHED").append_plain(format!(
             "  {number}, by {worker} at {}{detail}",
-            dated(request.state_at, at)
+            format_time_dated_unless_today(request.state_at, at)
         ))],
         ResumeState::Refused => vec![
-            Line::new(Role::Caution, " ! The recoverer REFUSED it").then(format!(
+            Line::new(Role::Caution, " ! The recoverer REFUSED it").append_plain(format!(
                 "  {number}, {worker} at {}{detail}",
-                dated(request.state_at, at)
+                format_time_dated_unless_today(request.state_at, at)
             )),
             Line::plain("   Look the payment up to find the next step: press l."),
         ],
@@ -163,20 +179,22 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
             Role::Dim,
             format!(
                 "   Retry request {number} was withdrawn by {worker} at {}{detail}",
-                dated(request.state_at, at)
+                format_time_dated_unless_today(request.state_at, at)
             ),
         )],
         ResumeState::Expired if request.worker.is_some() => vec![
-            Line::new(Role::Unknown, " ? Released for retry, result NOT KNOWN").then(format!(
-                "  {number}: {worker} claimed it and reported no result by {}.",
-                dated(request.not_after, at)
-            )),
+            Line::new(Role::Unknown, " ? Released for retry, result NOT KNOWN").append_plain(
+                format!(
+                    "  {number}: {worker} claimed it and reported no result by {}.",
+                    format_time_dated_unless_today(request.not_after, at)
+                ),
+            ),
             Line::plain("   The customer may have been charged. To look it up, press l."),
         ],
         ResumeState::Expired => vec![
-            Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").then(format!(
+            Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").append_plain(format!(
                 "  {number} was open until {} and can no longer be claimed.",
-                dated(request.not_after, at)
+                format_time_dated_unless_today(request.not_after, at)
             )),
             Line::plain(
                 "   Look the payment up (press l). Then let the service retry again, or \
@@ -186,8 +204,8 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
     }
 }
 
-/// Says when the recoverer was last active, and whom to call about it.
-fn whom_to_call(world: &World, now: Now) -> String {
+/// Says when the service's recovery worker was last active, and whom to call about it.
+fn recovery_worker_contact_text(world: &ConsoleData, now: Now) -> String {
     let snapshot = world.latest_poll.snapshot();
     let changes = snapshot
         .and_then(|s| s.changes.value())
@@ -200,7 +218,7 @@ fn whom_to_call(world: &World, now: Now) -> String {
     let ran = snapshot
         .and_then(|s| s.recoverer.value())
         .and_then(|r| Some((r.last_at?, r.last_what.clone()?)));
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     let (last, whom) = match (switched, ran) {
         (Some(change), ran) if ran.as_ref().is_none_or(|(last, _)| change.at >= *last) => {
             (Some((change.at, change.what.clone())), change.who.clone())
@@ -220,9 +238,14 @@ fn whom_to_call(world: &World, now: Now) -> String {
     format!("{last} Call {whom}.")
 }
 
-/// Compares what the recoverer was asked to do with the record as it is now.
-pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
-    let Some(seen) = world.retry_requests.get(id) else {
+/// Compares what the service's recovery worker was asked to do with the idempotency record as it is now.
+pub fn retry_verification_lines(
+    world: &ConsoleData,
+    id: &RecordId,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
+    let Some(seen) = world.retry_requests.newest_for_record(id) else {
         return Vec::new();
     };
     let request = &seen.request;
@@ -237,7 +260,7 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
         | ResumeState::Taken
         | ResumeState::Withdrawn => false,
     };
-    if !came_to_something || world.retry_data_warning(seen, now).is_some() {
+    if !came_to_something || world.stale_retry_request_warning(seen, now).is_some() {
         return Vec::new();
     }
     let Some(after) = world
@@ -245,49 +268,66 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
         .get(id)
         .filter(|facts| facts.at >= request.state_at)
     else {
-        let why = world.trouble_of(id).unwrap_or("it is being read again");
-        return vec![not_known("the record's current state", why)];
+        let why = world
+            .record_read_error(id)
+            .unwrap_or("it is being read again");
+        return vec![data_unavailable_line("the record's current state", why)];
     };
     let (title, results) = if request.is_retry() {
-        ("ASKED OF THE RECOVERER", retry_result(request, after))
+        (
+            "ASKED OF THE RECOVERER",
+            verify_retry_result(request, after),
+        )
     } else {
-        ("ASKED OF YOUR SERVICE", decision_result(request, after))
+        (
+            "ASKED OF YOUR SERVICE",
+            verify_resume_decision_result(request, after),
+        )
     };
     let rows: Vec<_> = results
         .into_iter()
         .map(|CameOf { asked, reported }| (asked, reported))
         .collect();
     let meant = if request.state == ResumeState::Finished {
-        Meant::Done
+        PlannedEffectExpectation::Done
     } else {
-        Meant::NotDone
+        PlannedEffectExpectation::NotDone
     };
-    sides(title, &rows, meant, width)
+    planned_vs_verified_lines(title, &rows, meant, width)
 }
 
-/// Returns the text that replaces the step in the NEXT column while a request is open.
-pub fn next_step_label(world: &World, id: &RecordId, now: Now) -> Option<Span> {
-    let seen = world.retry_requests.get(id)?;
+/// Returns the text that replaces the recovery step in the NEXT column while a retry request is open.
+pub fn open_retry_status_label(world: &ConsoleData, id: &RecordId, now: Now) -> Option<Span> {
+    let seen = world.retry_requests.newest_for_record(id)?;
     let span = |role: Role, text: String| Some(Span { role, text });
-    if world.retry_data_warning(seen, now).is_some() {
+    if world.stale_retry_request_warning(seen, now).is_some() {
         return span(Role::Unknown, "released ?".to_owned());
     }
     if seen.request.waits_for_service() {
         return span(Role::Info, WAITING_FOR_SERVICE.to_owned());
     }
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     match seen.request.state {
         ResumeState::Waiting => span(
             Role::Info,
-            format!("released {}", short(age(seen.request.at, at))),
+            format!(
+                "released {}",
+                format_short_duration(age(seen.request.at, at))
+            ),
         ),
         ResumeState::Unanswered => span(
             Role::Caution,
-            format!("UNCLAIMED {}", short(age(seen.request.at, at))),
+            format!(
+                "UNCLAIMED {}",
+                format_short_duration(age(seen.request.at, at))
+            ),
         ),
         ResumeState::Taken => span(
             Role::Info,
-            format!("claimed {}", short(age(seen.request.state_at, at))),
+            format!(
+                "claimed {}",
+                format_short_duration(age(seen.request.state_at, at))
+            ),
         ),
         ResumeState::Finished
         | ResumeState::Refused
@@ -296,8 +336,8 @@ pub fn next_step_label(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     }
 }
 
-/// Returns the name of a state on screen. Two differ from the names that SQL functions return.
-fn state_label(state: ResumeState) -> &'static str {
+/// Returns the name of a retry request's state on screen. Two of the names differ from those that SQL functions return.
+fn retry_state_label(state: ResumeState) -> &'static str {
     match state {
         ResumeState::Taken => "claimed",
         ResumeState::Unanswered => "unclaimed",
@@ -310,7 +350,7 @@ fn state_label(state: ResumeState) -> &'static str {
 }
 
 /// Formats a duration with a single unit, because the column is narrow.
-fn short(length: Seconds) -> String {
+fn format_short_duration(length: Seconds) -> String {
     match length.0 {
         0..60 => format!("{}s", length.0),
         60..3_600 => format!("{}m", length.0 / 60),
@@ -319,7 +359,11 @@ fn short(length: Seconds) -> String {
 }
 
 /// Summarises the open retry requests in one line, if there are any.
-pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Line> {
+pub fn open_retries_summary_line(
+    world: &ConsoleData,
+    snapshot: &Snapshot,
+    now: Now,
+) -> Option<Line> {
     let open: Vec<&ResumeRequest> = snapshot
         .resumes
         .value()?
@@ -343,24 +387,24 @@ pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Lin
     } else {
         ("  ", Role::Dim)
     };
-    let oldest = format_duration(age(oldest, world.db_now(now)));
+    let oldest = format_duration(age(oldest, world.database_time_for_ages(now)));
     Some(
         Line::new(role, format!("{sign} released for retry "))
-            .then(format!("{} · oldest {oldest} (tab 8)", parts.join(" · "))),
+            .append_plain(format!("{} · oldest {oldest} (tab 8)", parts.join(" · "))),
     )
 }
 
-/// Lists the requests of the last day for the audit screen, open ones first.
-pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
-    let mut all: Vec<&ObservedRetry> = world.retry_requests.newest_first().collect();
+/// Lists the retry requests of the last day for the audit screen, open ones first.
+pub fn retry_request_list_lines(world: &ConsoleData, now: Now) -> Vec<Line> {
+    let mut all: Vec<&TrackedRetryRequest> = world.retry_requests.newest_first().collect();
     all.sort_by_key(|seen| !seen.request.state.is_open());
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     let mut lines: Vec<Line> = all
         .iter()
-        .take(LISTED)
+        .take(MAX_RETRY_REQUESTS_LISTED)
         .map(|seen| {
             let request = &seen.request;
-            let warning = world.retry_data_warning(seen, now).is_some();
+            let warning = world.stale_retry_request_warning(seen, now).is_some();
             let (sign, role) = match request.state {
                 _ if warning => (" ?", Role::Unknown),
                 ResumeState::Expired if request.worker.is_some() => (" ?", Role::Unknown),
@@ -372,11 +416,11 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
                 ResumeState::Withdrawn => ("  ", Role::Normal),
             };
             let state = if warning {
-                format!("{}?", state_label(request.state))
+                format!("{}?", retry_state_label(request.state))
             } else if request.waits_for_service() && request.worker.is_none() {
                 WAITING_FOR_SERVICE.to_owned()
             } else {
-                state_label(request.state).to_owned()
+                retry_state_label(request.state).to_owned()
             };
             let by = request
                 .worker
@@ -385,9 +429,9 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
             let what = if request.is_retry() {
                 "released for retry".to_owned()
             } else {
-                format!("{}, decided", request.task())
+                format!("{}, decided", request.service_task_text())
             };
-            Line::new(role, format!("{sign} {} {state}", request.number)).then(format!(
+            Line::new(role, format!("{sign} {} {state}", request.number)).append_plain(format!(
                 "{by}, {}: {}, {what} by {}",
                 format_duration(age(request.state_at, at)),
                 request.id,
@@ -395,7 +439,11 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
             ))
         })
         .collect();
-    if let Some(more) = all.len().checked_sub(LISTED).filter(|more| *more > 0) {
+    if let Some(more) = all
+        .len()
+        .checked_sub(MAX_RETRY_REQUESTS_LISTED)
+        .filter(|more| *more > 0)
+    {
         lines.push(Line::new(
             Role::Dim,
             format!("   {more} more requests went to the service in the last day."),

@@ -8,7 +8,7 @@
 use std::any::Any;
 
 use crate::place::ScreenId;
-use crate::tab::{Name, Screen};
+use crate::tab::{Screen, ScreenInfo};
 
 pub mod answer;
 pub mod audit;
@@ -25,7 +25,7 @@ pub struct Screens {
     pub tabs: Vec<Box<dyn Screen>>,
     /// The two pages that any screen can open for a record.
     pub record: record::RecordScreenState,
-    pub answer: answer::AnswerScreenState,
+    pub answer: answer::SupportVerdictPageState,
 }
 
 impl Default for Screens {
@@ -33,7 +33,7 @@ impl Default for Screens {
         let tabs: Vec<Box<dyn Screen>> = vec![
             Box::new(overview::OverviewScreenState::default()),
             Box::new(records::RecordsScreenState::default()),
-            Box::new(records::RecordsScreenState::unknown()),
+            Box::new(records::RecordsScreenState::for_unknown_outcome_tab()),
             Box::new(conflicts::ConflictsScreenState::default()),
             Box::new(rules::RulesScreenState::default()),
             Box::new(settlement::SettlementScreenState::default()),
@@ -43,13 +43,13 @@ impl Default for Screens {
         Self {
             tabs,
             record: record::RecordScreenState::default(),
-            answer: answer::AnswerScreenState::default(),
+            answer: answer::SupportVerdictPageState::default(),
         }
     }
 }
 
 impl Screens {
-    pub fn names(&self) -> Vec<Name> {
+    pub fn tab_names(&self) -> Vec<ScreenInfo> {
         self.tabs.iter().map(|screen| screen.name()).collect()
     }
 
@@ -72,18 +72,18 @@ impl Screens {
     }
 
     /// The state of a screen, if it is of this type.
-    pub fn state<S: Screen>(&self, id: ScreenId) -> Option<&S> {
+    pub fn downcast_screen<S: Screen>(&self, id: ScreenId) -> Option<&S> {
         let screen: &dyn Any = self.get(id)?;
         screen.downcast_ref()
     }
 
-    /// One of the two lists of records.
-    pub fn list(&self, id: ScreenId) -> Option<&records::RecordsScreenState> {
-        self.state(id)
+    /// Returns the screen with this id if it is one of the two record lists, Stuck or Unknown.
+    pub fn record_list(&self, id: ScreenId) -> Option<&records::RecordsScreenState> {
+        self.downcast_screen(id)
     }
 
-    pub fn find_box(&mut self) -> Option<&mut ticket::TicketScreenState> {
-        let screen: &mut dyn Any = self.get_mut(ScreenId::TICKET)?;
+    pub fn ticket_screen_mut(&mut self) -> Option<&mut ticket::TicketScreenState> {
+        let screen: &mut dyn Any = self.get_mut(ScreenId::SUPPORT_TICKET)?;
         screen.downcast_mut()
     }
 }

@@ -3,22 +3,22 @@
 use crate::effect::ExportFile;
 use crate::ui::Span;
 use crate::ui::widgets::table::Column;
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::money::Money;
-use payments::text::page::Page;
-use payments::text::safe_value;
+use payments::text::page::ExportDocument;
+use payments::text::safe_truncated_text;
 use payments::time::Now;
 
 #[derive(Debug)]
-pub struct Sheet {
-    /// The prefix of the file names.
+pub struct ExportSheet {
+    /// The prefix of the exported files' names.
     pub name: &'static str,
     pub heads: Vec<&'static str>,
     pub rows: Vec<Vec<String>>,
 }
 
-impl Sheet {
-    /// `heads` are separated by commas.
+impl ExportSheet {
+    /// Creates a sheet. `heads` holds the column headings, separated by commas.
     pub fn new(
         name: &'static str,
         heads: &'static str,
@@ -31,7 +31,7 @@ impl Sheet {
         }
     }
 
-    /// Creates a sheet from a screen's table, without the signs and without truncation.
+    /// Creates a sheet from a screen's table, without the status sign at the start of each row and without truncation.
     pub fn from_table(
         name: &'static str,
         columns: &[Column],
@@ -47,35 +47,35 @@ impl Sheet {
         }
     }
 
-    pub fn csv(&self) -> String {
-        let mut masks = Masks::default();
+    pub fn masked_csv(&self) -> String {
+        let mut masks = SensitiveDataMasker::default();
         self.rows
             .iter()
             .fold(self.heads.join(",") + "\r\n", |text, row| {
-                text + &line(row, &mut masks)
+                text + &masked_csv_line(row, &mut masks)
             })
     }
 
-    /// The CSV with its personal data, for a list whose purpose is to reach customers.
+    /// Returns the CSV with personal data unmasked, for a list whose purpose is to contact customers.
     pub fn unmasked_csv(&self) -> String {
         let line = |row: &Vec<String>| {
-            let cells: Vec<String> = row.iter().map(|cell| quoted(cell)).collect();
+            let cells: Vec<String> = row.iter().map(|cell| quote_csv_cell(cell)).collect();
             cells.join(",") + "\r\n"
         };
         let rows: String = self.rows.iter().map(line).collect();
         self.heads.join(",") + "\r\n" + &rows
     }
 
-    pub fn files(&self, now: Now) -> Vec<ExportFile> {
+    pub fn export_files(&self, now: Now) -> Vec<ExportFile> {
         let name = format!("{}-{}", self.name, now.0.format("%Y%m%dT%H%M%SZ"));
-        let (mut page, mut masks) = (Page::new(&name), Masks::default());
+        let (mut page, mut masks) = (ExportDocument::new(&name), SensitiveDataMasker::default());
         let masked = |row: &Vec<String>| {
             row.iter()
-                .map(|cell| masks.hide_in_id(cell).into_owned())
+                .map(|cell| masks.mask_personal_data_in_id(cell).into_owned())
                 .collect()
         };
-        page.table(&self.heads, self.rows.iter().map(masked).collect());
-        [("csv", self.csv()), ("md", page.markdown())]
+        page.add_table(&self.heads, self.rows.iter().map(masked).collect());
+        [("csv", self.masked_csv()), ("md", page.to_markdown())]
             .map(|(end, text)| ExportFile {
                 name: format!("{name}.{end}"),
                 text,
@@ -84,23 +84,23 @@ impl Sheet {
     }
 }
 
-/// The cell of a value that may be missing.
-pub fn cell(value: Option<impl ToString>) -> String {
+/// Formats an optional value as the text of a cell, which is empty if the value is missing.
+pub fn cell_text_or_empty(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
 /// Returns the amount and the currency as separate cells, so that a spreadsheet can add amounts.
-pub fn money_cells(money: Option<Money>) -> [String; 2] {
+pub fn amount_and_currency_cells(money: Option<Money>) -> [String; 2] {
     [
-        cell(money.as_ref().map(Money::amount)),
-        cell(money.map(|money| money.currency)),
+        cell_text_or_empty(money.as_ref().map(Money::format_amount)),
+        cell_text_or_empty(money.map(|money| money.currency)),
     ]
 }
 
-fn line(cells: &[String], masks: &mut Masks) -> String {
+fn masked_csv_line(cells: &[String], masks: &mut SensitiveDataMasker) -> String {
     let mut line = cells
         .iter()
-        .map(|cell| quoted(&masks.hide_in_id(cell)))
+        .map(|cell| quote_csv_cell(&masks.mask_personal_data_in_id(cell)))
         .collect::<Vec<_>>()
         .join(",");
     line.push_str("\r\n");
@@ -108,8 +108,8 @@ fn line(cells: &[String], masks: &mut Masks) -> String {
 }
 
 /// Quotes a cell so that a spreadsheet neither runs it as a formula nor splits it.
-fn quoted(cell: &str) -> String {
-    let cell = &safe_value(cell);
+fn quote_csv_cell(cell: &str) -> String {
+    let cell = &safe_truncated_text(cell);
     let guarded = if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) {
         format!("'{cell}")
     } else {
@@ -128,8 +128,8 @@ mod tests {
 
     #[test]
     fn nobodys_address_leaves_in_a_cell() {
-        let mut masks = Masks::default();
-        let all = line(
+        let mut masks = SensitiveDataMasker::default();
+        let all = masked_csv_line(
             &[
                 "anna@example.com-17".to_owned(),
                 "paid by anna@example.com".to_owned(),
@@ -138,21 +138,27 @@ mod tests {
         );
         assert!(!all.contains("anna"), "{all}");
         assert!(
-            line(&["4111111111111111".to_owned()], &mut masks).contains("4111"),
+            masked_csv_line(&["4111111111111111".to_owned()], &mut masks).contains("4111"),
             "an order may be a number"
         );
     }
 
     #[test]
     fn a_cell_is_no_formula_and_breaks_no_row() {
-        assert_eq!(quoted("=HYPERLINK(\"x\")"), "\"'=HYPERLINK(\"\"x\"\")\"");
-        let broken = quoted("a,b\r\nc\u{202e}d\u{1b}[2J");
+        assert_eq!(
+            quote_csv_cell("=HYPERLINK(\"x\")"),
+            "\"'=HYPERLINK(\"\"x\"\")\""
+        );
+        let broken = quote_csv_cell("a,b\r\nc\u{202e}d\u{1b}[2J");
         assert!(
             !broken.contains(['\r', '\n', '\u{202e}', '\u{1b}']),
             "{broken}"
         );
         assert_eq!(
-            line(&["a".to_owned(), "b".to_owned()], &mut Masks::default()),
+            masked_csv_line(
+                &["a".to_owned(), "b".to_owned()],
+                &mut SensitiveDataMasker::default()
+            ),
             "\"a\",\"b\"\r\n"
         );
     }

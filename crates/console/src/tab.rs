@@ -1,5 +1,5 @@
-//! The interface of a screen. A screen keeps its own state, reads a [`World`] and returns an
-//! [`Out`].
+//! The interface of a screen. A screen keeps its own state, reads a [`ConsoleData`] and returns an
+//! [`UiRequests`].
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -7,77 +7,77 @@ use std::fmt::Debug;
 use ratatui::layout::Rect;
 
 use crate::keys::keymap::RowCommand;
-use crate::list::{Cursor, Reading};
-use crate::out::Out;
-use crate::place::{Focus, ScreenId};
-use crate::sheet::Sheet;
+use crate::list::{Cursor, FreezeRowOrder};
+use crate::out::UiRequests;
+use crate::place::{ScreenFocusTarget, ScreenId};
+use crate::sheet::ExportSheet;
 use crate::ui::{Canvas, Role};
-use crate::world::World;
-use guard::acknowledgement::Subject;
+use crate::world::ConsoleData;
+use guard::acknowledgement::FindingToAcknowledge;
 use payments::ids::RecordId;
 use payments::time::Now;
 
 #[derive(Debug, Clone, Copy)]
-pub struct Name {
+pub struct ScreenInfo {
     pub id: ScreenId,
-    /// Titles of its tab: in full, and for 80 columns.
+    /// The titles of the screen's tab: the full one, and a short one for 80 columns.
     pub titles: [&'static str; 2],
-    /// Its name on the command line.
+    /// The screen's name on the command line.
     pub word: &'static str,
-    /// Its line in the help.
+    /// The screen's description in the help.
     pub says: &'static str,
-    /// The names of its queries, which `s` shows.
+    /// The names of the screen's SQL queries, which the `s` key shows.
     pub queries: &'static [&'static str],
 }
 
-/// A screen. Its tab, digit, command and help line are derived from its [`Name`].
+/// A screen. Its tab, digit, command and help line are derived from its [`ScreenInfo`].
 pub trait Screen: Any + Debug + Send {
-    fn name(&self) -> Name;
+    fn name(&self) -> ScreenInfo;
 
-    /// The titles of its tab, which may depend on the mapping.
-    fn titles(&self, _: &World) -> [&'static str; 2] {
+    /// Returns the titles of the screen's tab, which may depend on the table mapping.
+    fn titles(&self, _: &ConsoleData) -> [&'static str; 2] {
         self.name().titles
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now);
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now);
 
-    /// The number on its tab.
-    fn count(&self, _: &World) -> (String, Role) {
+    /// Returns the count that is shown on the screen's tab, with its style.
+    fn count(&self, _: &ConsoleData) -> (String, Role) {
         (String::new(), Role::Normal)
     }
 
-    /// Updates the screen from the latest poll.
-    fn sync(&mut self, _: &World, _: Reading) {}
+    /// Updates the screen from the latest poll of the database.
+    fn sync(&mut self, _: &ConsoleData, _: FreezeRowOrder) {}
 
     /// Returns the list that the movement keys apply to.
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         None
     }
 
-    /// Handles a key. `None` passes it on to the console.
-    fn on_command(&mut self, _: &World, _: RowCommand, _: Now) -> Option<Out> {
+    /// Handles a key press on this screen. Returning `None` passes the key on to the console's general key handling.
+    fn on_command(&mut self, _: &ConsoleData, _: RowCommand, _: Now) -> Option<UiRequests> {
         None
     }
 
-    fn focus(&mut self, _: &World, _: Focus) {}
+    fn focus(&mut self, _: &ConsoleData, _: ScreenFocusTarget) {}
 
-    /// The record under the cursor: Enter opens it, and actions are about it.
-    fn target(&self, _: &World) -> Option<RecordId> {
+    /// Returns the id of the payment record under the cursor. Enter opens that record, and actions apply to it.
+    fn target(&self, _: &ConsoleData) -> Option<RecordId> {
         None
     }
 
-    /// The finding under the cursor, which `:acknowledge` is about.
-    fn finding(&self, _: &World) -> Option<Subject> {
+    /// Returns the rule violation or settlement break under the cursor, to which the `:acknowledge` command applies.
+    fn finding(&self, _: &ConsoleData) -> Option<FindingToAcknowledge> {
         None
     }
 
-    /// Returns the text that `y` copies.
-    fn copied(&self, world: &World) -> Option<String> {
+    /// Returns the text that the `y` key copies to the clipboard.
+    fn copied(&self, world: &ConsoleData) -> Option<String> {
         self.target(world).map(|id| id.to_string())
     }
 
-    /// The rows that are shown, for `e`.
-    fn sheet(&self, _: &World, _: Now) -> Option<Sheet> {
+    /// Returns the displayed rows as a sheet, which the `e` key exports.
+    fn sheet(&self, _: &ConsoleData, _: Now) -> Option<ExportSheet> {
         None
     }
 }

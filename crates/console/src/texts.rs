@@ -1,29 +1,29 @@
 //! Texts that mark a state of the console. Tests wait for these constants instead of quoting them.
 
-/// Follows the number of characters that the confirmation phrase still lacks.
-pub const MORE_TO_TYPE: &str = "more to type";
+/// The text that follows the number of characters that the confirmation phrase still lacks.
+pub const PHRASE_INCOMPLETE_HINT: &str = "more to type";
 
-/// Shown when the confirmation phrase is complete, and Enter would act.
-pub const PHRASE_MATCHES: &str = "matches: Enter";
+/// The hint that is shown when the confirmation phrase is complete, so that Enter would run the action.
+pub const PHRASE_MATCHES_HINT: &str = "matches: Enter";
 
-/// Shown in menus and plans while they can still be cancelled.
-pub const NOTHING_SENT: &str = "Nothing has been sent";
+/// The notice that action menus and plan dialogs show while they can still be cancelled.
+pub const NOTHING_SENT_NOTICE: &str = "Nothing has been sent";
 
-/// The heading of the part of a plan that lists what it leaves alone.
-pub const WILL_NOT_HAPPEN: &str = "WHAT WILL NOT HAPPEN";
+/// The heading of the section of an action's plan that lists what the action leaves unchanged.
+pub const WILL_NOT_HAPPEN_HEADING: &str = "WHAT WILL NOT HAPPEN";
 
-pub const NO_PASTING: &str = "Pasting is disabled here. Type the phrase.";
+pub const PASTE_DISABLED_NOTICE: &str = "Pasting is disabled here. Type the phrase.";
 
-pub const TYPED_TOO_FAST: &str = "The input was too fast to be typed";
+pub const TYPED_TOO_FAST_NOTICE: &str = "The input was too fast to be typed";
 
-pub const READ_ONLY: &str = "Read-only mode. Restart with --act to make changes.";
+pub const READ_ONLY_NOTICE: &str = "Read-only mode. Restart with --act to make changes.";
 
-pub const DATABASE_LOST: &str = "DATABASE LOST";
+pub const DATABASE_LOST_BANNER: &str = "DATABASE LOST";
 
-pub const NEEDS_APPROVAL: &str = "This plan needs approval.";
+pub const NEEDS_APPROVAL_NOTICE: &str = "This plan needs approval.";
 
-pub const STILL_WRITING: &str =
+pub const EXPORT_IN_PROGRESS_NOTICE: &str =
     "A refund sheet or report is still being prepared. Quit again to leave without it.";
 
-/// Begins the notice at the end of a look-up.
-pub const LOOKED_UP: &str = "Looked up";
+/// The first words of the notice that is shown when a provider look-up has ended.
+pub const LOOK_UP_DONE_NOTICE_PREFIX: &str = "Looked up";

@@ -17,15 +17,15 @@ pub use theme::{Role, Theme};
 
 /// The theme and the character set, which are chosen once at startup.
 #[derive(Debug, Clone)]
-pub struct Look {
-    /// Roles and their styles.
+pub struct Appearance {
+    /// The theme, which gives a style to each kind of text, such as headings and warnings.
     pub theme: Theme,
-    /// Boxes, bars and marks.
+    /// The characters with which boxes, bars and marks are drawn.
     pub glyphs: &'static Glyphs,
 }
 
-impl Look {
-    /// Creates a look from a theme and a character set.
+impl Appearance {
+    /// Combines a theme with the glyphs of a character set.
     pub fn new(theme: Theme, charset: Charset) -> Self {
         Self {
             theme,

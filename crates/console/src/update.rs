@@ -1,20 +1,22 @@
 //! Applies one message to the model and returns the effects. It uses no IO, clock or runtime.
 
-use crate::dialog::group::Group;
+use crate::dialog::group::BulkPlanDialog;
 use crate::dialog::plan::PlanDialog;
-use crate::dialog::steps::Wish;
+use crate::dialog::steps::StopRequest;
 use crate::dialog::{Dialog, reader};
-use crate::effect::{Effect, GroupTask, Run, TicketWish};
-use crate::model::{Leave, Model};
-use crate::msg::{GroupMsg, GuardMsg, Msg, Read, TicketMsg};
-use crate::out::Out;
+use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
+use crate::model::{Model, QuitState};
+use crate::msg::{
+    BulkTaskResponse, Msg, PlanDialogResponse, RecordReadResult, SupportScreenResponse,
+};
+use crate::out::UiRequests;
 use crate::place::{Place, ScreenId};
-use crate::texts::STILL_WRITING;
-use crate::world::Acting;
+use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
+use crate::world::WriteMode;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
-use triage::candidates::Candidate;
+use triage::candidates::PaymentSearchMatch;
 
 mod apply;
 pub mod command;
@@ -25,237 +27,291 @@ pub mod pending_tab;
 mod polls;
 
 pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
-    model.notice.take_if(|notice| !notice.is_current(now));
+    model.notice.take_if(|notice| !notice.is_visible(now));
     let may_ask = matches!(msg, Msg::Key(_))
         && model
             .notice
             .as_ref()
-            .is_none_or(|notice| notice.text != STILL_WRITING);
-    let mut out = take(model, msg, now);
+            .is_none_or(|notice| notice.text != EXPORT_IN_PROGRESS_NOTICE);
+    let mut out = dispatch_ui_message(model, msg, now);
     if may_ask && model.files_in_progress > 0 && matches!(out.effects.as_slice(), [Effect::Quit]) {
-        out = Out::caution(STILL_WRITING, now);
+        out = UiRequests::caution_notice(EXPORT_IN_PROGRESS_NOTICE, now);
     }
-    let effects = model.apply(out, now);
+    let effects = model.apply_ui_requests(out, now);
     let writes_file = |effect: &&Effect| {
         matches!(
             effect,
-            Effect::Report(..) | Effect::Ticket(TicketWish::Refunds(..))
+            Effect::Report(..) | Effect::Ticket(SupportScreenRequest::Refunds(..))
         )
     };
     model.files_in_progress += effects.iter().filter(writes_file).count();
     if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
-        model.leave = Leave::Now;
+        model.leave = QuitState::Now;
     }
     effects
 }
 
-fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
+fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
     if matches!(msg, Msg::Key(_) | Msg::Paste(_)) {
         model.pending_tab = None;
     }
     match msg {
-        Msg::Key(chord) => return keys::press(model, chord, now),
-        Msg::Paste(text) => return line::paste(model, &text, now),
-        Msg::Focus => model.input.focus(now),
+        Msg::Key(chord) => return keys::handle_key_press(model, chord, now),
+        Msg::Paste(text) => return line::handle_paste(model, &text, now),
+        Msg::Focus => model.input.record_focus_gained(now),
         Msg::Resumed => {
             // The data is stale after a suspension, and the next keys may be meant for another
             // program.
-            model.input.focus(now);
+            model.input.record_focus_gained(now);
             return Effect::PollNow.into();
         }
         Msg::Resized(width, height) => model.world.size = (width, height),
-        Msg::Drawn => model.in_plan(|plan, _| plan.steps.on_screen.drawn(now)),
-        Msg::Wake if let Some(effect) = look_up::send(model, now) => return effect.into(),
-        Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
-            return pending_tab::open(model);
+        Msg::Drawn => model.update_plan_dialog(|plan, _| plan.steps.on_screen.mark_drawn(now)),
+        Msg::Wake if let Some(effect) = look_up::send_look_up_if_due(model, now) => {
+            return effect.into();
         }
-        Msg::Wake => model.in_plan(|plan, world| plan.expire(world, now)),
+        Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
+            return pending_tab::apply_pending_tab_switch(model);
+        }
+        Msg::Wake => model.update_plan_dialog(|plan, world| plan.refuse_if_expired(world, now)),
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);
             let message = model.world.facts.take().and_then(|before| before.read_only);
             if let Some(why) = &model.world.facts.insert(*facts).read_only
                 && message.as_ref() != Some(why)
-                && model.world.setup.acting == Acting::On
+                && model.world.setup.acting == WriteMode::On
             {
-                return Out::caution(format!("Read-only mode: {why}"), now);
+                return UiRequests::caution_notice(format!("Read-only mode: {why}"), now);
             }
         }
-        Msg::Polled(polled) => return polls::take(model, polled, now),
-        Msg::RecordFacts(id, read) => return record(model, id, read, now),
-        Msg::Found(text, result) => return found(model, &text, result.as_deref(), now),
-        Msg::Guard(run, msg) => return answer(model, run, msg, now),
-        Msg::Ticket(TicketMsg::Found(search_number, found)) => {
+        Msg::Polled(polled) => return polls::apply_poll_result(model, polled, now),
+        Msg::RecordFacts(id, read) => return on_payment_record_loaded(model, id, read, now),
+        Msg::Found(text, result) => {
+            return on_record_search_result(model, &text, result.as_deref(), now);
+        }
+        Msg::Guard(run, msg) => return on_action_or_look_up_response(model, run, msg, now),
+        Msg::Ticket(SupportScreenResponse::Found(search_number, found)) => {
             let out = model
                 .screens
-                .find_box()
-                .map(|find| find.on_found(search_number, found))
+                .ticket_screen_mut()
+                .map(|find| find.on_search_result(search_number, found))
                 .unwrap_or_default();
             // Do not change the page while the operator is typing, reading a plan or on another
             // screen.
-            let waits = model.place == Place::Screen(ScreenId::TICKET) && model.is_browsing();
-            return Out {
+            let waits = model.place == Place::Screen(ScreenId::SUPPORT_TICKET)
+                && model.has_no_dialog_or_prompt();
+            return UiRequests {
                 go: out.go.filter(|_| waits),
                 ..out
             };
         }
-        Msg::Ticket(TicketMsg::Case(id, read)) if model.place.record() == Some(&id) => {
-            return model.screens.answer.on_case(&model.world, id, read, now);
+        Msg::Ticket(SupportScreenResponse::Case(id, read))
+            if model.place.open_record_id() == Some(&id) =>
+        {
+            return model
+                .screens
+                .answer
+                .on_support_case_loaded(&model.world, id, read, now);
         }
-        Msg::Ticket(TicketMsg::LookedUp(id, result)) if model.place.record() == Some(&id) => {
-            model.screens.answer.on_look_up(&model.world, result);
+        Msg::Ticket(SupportScreenResponse::LookedUp(id, result))
+            if model.place.open_record_id() == Some(&id) =>
+        {
+            model.screens.answer.on_look_up_result(&model.world, result);
         }
-        Msg::Ticket(TicketMsg::Customer(id, payments)) if model.place.record() == Some(&id) => {
-            model.screens.answer.on_customer(payments);
+        Msg::Ticket(SupportScreenResponse::Customer(id, payments))
+            if model.place.open_record_id() == Some(&id) =>
+        {
+            model.screens.answer.on_customer_payments(payments);
         }
-        Msg::Ticket(TicketMsg::Case(..) | TicketMsg::LookedUp(..) | TicketMsg::Customer(..)) => {}
-        Msg::Ticket(TicketMsg::Others(cause, since, found)) => {
-            model.screens.answer.on_others(cause, since, found);
+        Msg::Ticket(
+            SupportScreenResponse::Case(..)
+            | SupportScreenResponse::LookedUp(..)
+            | SupportScreenResponse::Customer(..),
+        ) => {}
+        Msg::Ticket(SupportScreenResponse::Others(cause, since, found)) => {
+            model.screens.answer.on_similar_cases(cause, since, found);
         }
-        Msg::Notice(text) => return Out::info(text, now),
+        Msg::Notice(text) => return UiRequests::info_notice(text, now),
         Msg::Exported(text) => {
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
-            return Out {
-                say: Some(crate::notice::Notice::slow_result(text, now)),
-                ..Out::none()
+            return UiRequests {
+                say: Some(crate::notice::Notice::for_finished_slow_task(text, now)),
+                ..UiRequests::none()
             };
         }
-        Msg::Terminate if let Some(run) = model.plan().and_then(PlanDialog::running_group) => {
-            model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
-            model.leave = Leave::WhenSettled;
-            return Out::caution(
+        Msg::Terminate
+            if let Some(run) = model
+                .plan_dialog()
+                .and_then(PlanDialog::active_bulk_run_number) =>
+        {
+            model.update_plan_dialog(|plan, _| plan.steps.wish = StopRequest::Stop);
+            model.leave = QuitState::WhenSettled;
+            return UiRequests::caution_notice(
                 "Shutdown requested. Waiting for the results of the current batch first.",
                 now,
             )
-            .and([Effect::Group(run, GroupTask::Stop)]);
+            .with_effects([Effect::Group(run, BulkPaymentTask::Stop)]);
         }
-        Msg::Terminate if model.plan().is_some_and(|plan| plan.sent().is_some()) => {
-            model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
-            model.leave = Leave::WhenSettled;
-            return Out::caution(
+        Msg::Terminate
+            if model
+                .plan_dialog()
+                .is_some_and(|plan| plan.record_in_flight().is_some()) =>
+        {
+            model.update_plan_dialog(|plan, _| plan.steps.wish = StopRequest::Stop);
+            model.leave = QuitState::WhenSettled;
+            return UiRequests::caution_notice(
                 "Shutdown requested. Waiting for the outcome of the running action first.",
                 now,
             );
         }
         // Closing the dialog ensures that a pending read cannot lead to an action.
-        Msg::Terminate => return Out::from(Effect::Quit).closing(),
+        Msg::Terminate => return UiRequests::from(Effect::Quit).with_dialog_closed(),
     }
-    Out::none()
+    UiRequests::none()
 }
 
-fn record(model: &mut Model, id: RecordId, read: Read, now: Now) -> Out {
+fn on_payment_record_loaded(
+    model: &mut Model,
+    id: RecordId,
+    read: RecordReadResult,
+    now: Now,
+) -> UiRequests {
     let mut has_changed = false;
     model.world.trouble = match read {
         Ok(Some(mut facts)) => {
             let before = model.world.records.get(&id);
-            has_changed = model.place.record() == Some(&id)
+            has_changed = model.place.open_record_id() == Some(&id)
                 && before
                     .is_some_and(|old| old.detail.record.version != facts.detail.record.version);
-            model.world.keep(&mut facts);
-            model.screens.answer.judge_again(&model.world);
+            model.world.cache_record(&mut facts);
+            model.screens.answer.recompute_verdict(&model.world);
             None
         }
         Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
         Err(error) => Some((id, error.to_string())),
     };
     // The support verdict uses the same rows, so it must not lag behind the record.
-    polls::retry_news(model, now).and(model.read_case().filter(|_| has_changed))
+    polls::report_retry_progress(model, now)
+        .with_effects(model.load_support_case_effect().filter(|_| has_changed))
 }
 
-fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>, now: Now) -> Out {
+fn on_record_search_result(
+    model: &mut Model,
+    text: &str,
+    found: Result<&[PaymentSearchMatch], &StoreError>,
+    now: Now,
+) -> UiRequests {
     match found {
-        Err(error) => Out::caution(format!("The search failed: {error}."), now),
+        Err(error) => UiRequests::caution_notice(format!("The search failed: {error}."), now),
         // Never replace a dialog that the operator is reading.
-        Ok(all) if model.dialog.is_some() => Out::info(
+        Ok(all) if model.dialog.is_some() => UiRequests::info_notice(
             format!(
                 "{} found for {text}. Close this dialog and search again.",
                 all.len()
             ),
             now,
         ),
-        Ok([]) => Out::info(format!("No record matches {text}."), now),
-        Ok([one]) => Out::to(Place::Record(one.id.clone(), model.place.screen())),
-        Ok(several) => model.read(reader::found(text, several)),
+        Ok([]) => UiRequests::info_notice(format!("No record matches {text}."), now),
+        Ok([one]) => UiRequests::navigate_to(Place::Record(one.id.clone(), model.place.screen())),
+        Ok(several) => model.open_text_dialog(reader::search_results_page(text, several)),
     }
 }
 
-/// Updates the world from a response, then passes the response to the plan dialog that requested
+/// Updates the console's data from a response of the guard, then passes the response to the plan dialog that requested
 /// it.
-fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
-    let is_look_up = look_up::is_run(model, run);
+fn on_action_or_look_up_response(
+    model: &mut Model,
+    run: DialogRunNumber,
+    mut msg: PlanDialogResponse,
+    now: Now,
+) -> UiRequests {
+    let is_look_up = look_up::is_current_look_up(model, run);
     // The responses of a look-up that a newer one has replaced are still true.
-    if is_look_up || matches!(msg, GuardMsg::Group(GroupMsg::LookedUp(..))) {
-        model.world.keep_from(&mut msg);
-        let out = if let (GuardMsg::Group(msg), true) = (msg, is_look_up) {
-            look_up::on_answer(model, msg, now)
+    if is_look_up
+        || matches!(
+            msg,
+            PlanDialogResponse::Group(BulkTaskResponse::LookedUp(..))
+        )
+    {
+        model.world.cache_records_from_response(&mut msg);
+        let out = if let (PlanDialogResponse::Group(msg), true) = (msg, is_look_up) {
+            look_up::on_look_up_progress(model, msg, now)
         } else {
-            Out::none()
+            UiRequests::none()
         };
-        return out.and(refresh_verdict(model));
+        return out.with_effects(refresh_support_verdict(model));
     }
     let plan = match (&mut model.dialog, &msg) {
         (Some(Dialog::Plan(plan)), _) if plan.steps.run == run => plan,
         // Report the outcome even though its dialog was closed.
-        (_, GuardMsg::Acted(acted)) => {
-            return Out::info(
+        (_, PlanDialogResponse::Acted(acted)) => {
+            return UiRequests::info_notice(
                 format!(
                     "An earlier action ended with the outcome: {}.",
                     acted.outcome.as_str()
                 ),
                 now,
             )
-            .and([Effect::PollNow]);
+            .with_effects([Effect::PollNow]);
         }
-        _ => return Out::none(),
+        _ => return UiRequests::none(),
     };
-    if plan.running_group().is_some() {
+    if plan.active_bulk_run_number().is_some() {
         plan.steps
             .form
             .operator_input()
             .ticket
             .trim()
             .clone_into(&mut model.last_ticket);
-        let out = plan.on_answer(&model.world, msg, now);
-        let leaves = model.leave == Leave::WhenSettled && plan.running_group().is_none();
-        if matches!(model.leave, Leave::WhenSettled | Leave::Now) {
-            model.last_summary = plan.group().map(Group::summary);
+        let out = plan.on_response(&model.world, msg, now);
+        let leaves =
+            model.leave == QuitState::WhenSettled && plan.active_bulk_run_number().is_none();
+        if matches!(model.leave, QuitState::WhenSettled | QuitState::Now) {
+            model.last_summary = plan
+                .bulk_plan_dialog()
+                .map(BulkPlanDialog::result_summary_text);
         }
-        return out.and(leaves.then_some(Effect::Quit));
+        return out.with_effects(leaves.then_some(Effect::Quit));
     }
-    let (GuardMsg::Acted(acted), Some(id)) = (&msg, plan.sent().cloned()) else {
-        model.world.keep_from(&mut msg);
-        return plan.on_answer(&model.world, msg, now);
+    let (PlanDialogResponse::Acted(acted), Some(id)) = (&msg, plan.record_in_flight().cloned())
+    else {
+        model.world.cache_records_from_response(&mut msg);
+        return plan.on_response(&model.world, msg, now);
     };
     if let Some(made) = plan
-        .one()
-        .and_then(|one| one.requested_retry(&acted.outcome))
+        .single_record_dialog()
+        .and_then(|one| one.submitted_retry_request(&acted.outcome))
     {
-        model.world.retry_requests.expect(id.clone(), made.after);
+        model
+            .world
+            .retry_requests
+            .note_retry_requested(id.clone(), made.after);
     }
     if let Some(unstored) = acted
         .evidence
         .clone()
         .filter(|evidence| evidence.id.is_none())
     {
-        model.world.keep_for_session(id.clone(), unstored);
+        model.world.keep_look_up_in_memory(id.clone(), unstored);
     }
     if let Some(ticket) =
         Some(plan.steps.form.operator_input().ticket.trim()).filter(|ticket| !ticket.is_empty())
     {
         ticket.clone_into(&mut model.last_ticket);
     }
-    let leaves = matches!(model.leave, Leave::WhenSettled | Leave::Now);
+    let leaves = matches!(model.leave, QuitState::WhenSettled | QuitState::Now);
     model.last_outcome = leaves.then(|| (id, plan.steps.request, acted.outcome.clone()));
-    model.world.keep_from(&mut msg);
+    model.world.cache_records_from_response(&mut msg);
     let out = plan
-        .on_answer(&model.world, msg, now)
-        .and(leaves.then_some(Effect::Quit));
-    out.and(refresh_verdict(model))
+        .on_response(&model.world, msg, now)
+        .with_effects(leaves.then_some(Effect::Quit));
+    out.with_effects(refresh_support_verdict(model))
 }
 
-/// Judges the open support case again, and returns the effect that rereads it.
-fn refresh_verdict(model: &mut Model) -> Option<Effect> {
+/// Recomputes the verdict of the open customer support case, and returns the effect that rereads the case.
+fn refresh_support_verdict(model: &mut Model) -> Option<Effect> {
     // Scroll to the top of the new answer.
     model.screens.answer.from = 0;
-    model.screens.answer.judge_again(&model.world);
-    model.read_case()
+    model.screens.answer.recompute_verdict(&model.world);
+    model.load_support_case_effect()
 }

@@ -6,51 +6,56 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::dialog::plan::PlanDialog;
-use crate::drill::coach::{Position, hint};
-use crate::keys::keymap::{self, AppCommand, Command, RowCommand, TicketCommand};
-use crate::model::{Model, Typing};
+use crate::drill::coach::{LearnerPageAndCursor, coach_hint};
+use crate::keys::keymap::{self, AppCommand, Command, RowCommand, SupportCaseCommand};
+use crate::model::{LineInputPurpose, Model};
 use crate::place::{Place, ScreenId};
 use crate::screen::record;
-use crate::texts::DATABASE_LOST;
-use crate::ui::layout::{LayoutSize, Page, bottom, inset, top};
-use crate::ui::widgets::band::{self, Band};
+use crate::texts::DATABASE_LOST_BANNER;
+use crate::ui::layout::{LayoutSize, PageLayout, inset_horizontally, split_bottom, split_top};
+use crate::ui::widgets::band::{self, StatusBar};
 use crate::ui::widgets::footer;
-use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::tabs::{self, Here, Tab};
+use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::tabs::{self, IsCurrentTab, Tab};
 use crate::ui::{Canvas, Line, Role};
-use crate::update::line::completions;
-use crate::world::Acting;
-use crate::world::latest_poll::Freshness;
+use crate::update::line::input_line_completions;
+use crate::world::WriteMode;
+use crate::world::latest_poll::DataFreshness;
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
-use payments::text::wide::{Keep, cut};
-use payments::time::{Now, clock, format_duration, spoken};
+use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
+use payments::time::{Now, format_duration, format_duration_for_prose, format_time_of_day};
 
-pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
+pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
     let (area, world) = (frame.area(), &model.world);
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.world.setup.look);
-    canvas.tint(area, Role::Normal);
-    let mut page = Page::for_area(area);
-    let coach = coach(model, &mut page, &canvas, now);
-    let freshness = model.world.freshness(now);
-    band::draw(&mut canvas, page.band, &band_of(model, freshness, now));
-    where_we_are(model, &mut canvas, page.tabs);
-    rule(model, &mut canvas, page.rule, freshness, now);
-    if model.plan().is_none() {
+    canvas.restyle_area(area, Role::Normal);
+    let mut page = PageLayout::for_area(area);
+    let coach = lay_out_coaching_hint(model, &mut page, &canvas, now);
+    let freshness = model.world.data_freshness(now);
+    band::draw_status_bar(
+        &mut canvas,
+        page.band,
+        &build_status_bar(model, freshness, now),
+    );
+    draw_tabs_or_breadcrumb(model, &mut canvas, page.tabs);
+    draw_stale_data_banner(model, &mut canvas, page.rule, freshness, now);
+    if model.plan_dialog().is_none() {
         let mut body = page.body;
-        if freshness.is_old() && model.world.latest_poll.snapshot().is_some() {
-            let (head, rest) = top(body, 1);
+        if freshness.is_outdated() && model.world.latest_poll.snapshot().is_some() {
+            let (head, rest) = split_top(body, 1);
             let as_of = Line::new(
                 Role::Stale,
-                format!(" as of {} ", model.world.latest_poll.as_of()),
+                format!(" as of {} ", model.world.latest_poll.as_of_time_label()),
             );
-            canvas.line(
+            canvas.draw_line(
                 head,
-                &as_of.then("  Numbers and ages are from that time. The trend is not known."),
+                &as_of
+                    .append_plain("  Numbers and ages are from that time. The trend is not known."),
             );
             body = rest;
         }
-        canvas.lay_over(freshness.is_old().then_some(Role::Old));
+        canvas.set_overlay_style(freshness.is_outdated().then_some(Role::Old));
         match &model.place {
             Place::Screen(id) => {
                 model
@@ -60,58 +65,76 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
                     .for_each(|screen| screen.view(world, &mut canvas, body, now));
             }
             Place::Record(id, _) => {
-                let record = record::Page {
+                let record = record::RecordPageData {
                     world,
                     id,
-                    answer: model.screens.answer.triage(),
+                    answer: model.screens.answer.case_verdict(),
                     now,
                 };
-                model.screens.record.view(record, &mut canvas, body);
+                model.screens.record.draw(record, &mut canvas, body);
             }
-            Place::Ticket(..) => model.screens.answer.view(world, &mut canvas, body),
+            Place::Ticket(..) => model.screens.answer.draw(world, &mut canvas, body),
         }
-        canvas.lay_over(None);
+        canvas.set_overlay_style(None);
     }
     if model.dialog.is_some() && page.room < LayoutSize::Preview {
         // In a narrow window, fragments of the screen around the dialog would only distract.
         canvas.clear(page.body, Role::Normal);
     }
     if let Some(dialog) = &model.dialog {
-        dialog.view(world, &mut canvas, inset(page.body), now);
+        dialog.draw(world, &mut canvas, inset_horizontally(page.body), now);
     }
     if let Some((place, rows)) = coach {
-        canvas.lines(place, &rows);
+        canvas.draw_lines(place, &rows);
     }
-    notice(model, &mut canvas, page.notice, freshness, now);
-    footer::draw(
+    draw_notice_or_input_line(model, &mut canvas, page.notice, freshness, now);
+    footer::draw_key_hints(
         &mut canvas,
         page.footer,
-        &keymap::footer(&model.scopes(now), |command| is_offered(model, command)),
+        &keymap::footer_hints(&model.active_key_scopes(now), |command| {
+            is_shown_in_footer(model, command)
+        }),
     );
 }
 
-/// Whether the footer shows a key. Keys that only work on other screens are hidden.
-fn is_offered(model: &Model, command: Command) -> bool {
+/// Whether the footer shows the key hint for this command. Keys that only work on other screens are hidden.
+fn is_shown_in_footer(model: &Model, command: Command) -> bool {
     let only_on: [(Command, &[ScreenId]); 5] = [
         (
             Command::Row(RowCommand::FinishAll),
-            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::OVERVIEW],
+            &[
+                ScreenId::STUCK_PAYMENTS,
+                ScreenId::UNKNOWN_OUTCOME,
+                ScreenId::OVERVIEW,
+            ],
         ),
         (
             Command::Row(RowCommand::Mark),
-            &[ScreenId::STUCK, ScreenId::UNKNOWN],
+            &[ScreenId::STUCK_PAYMENTS, ScreenId::UNKNOWN_OUTCOME],
         ),
         (
             Command::Row(RowCommand::Sort),
-            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::SETTLEMENT],
+            &[
+                ScreenId::STUCK_PAYMENTS,
+                ScreenId::UNKNOWN_OUTCOME,
+                ScreenId::SETTLEMENT,
+            ],
         ),
         (
             Command::Row(RowCommand::LookUpAll),
-            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::OVERVIEW],
+            &[
+                ScreenId::STUCK_PAYMENTS,
+                ScreenId::UNKNOWN_OUTCOME,
+                ScreenId::OVERVIEW,
+            ],
         ),
         (
             Command::App(AppCommand::Filter),
-            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::TICKET],
+            &[
+                ScreenId::STUCK_PAYMENTS,
+                ScreenId::UNKNOWN_OUTCOME,
+                ScreenId::SUPPORT_TICKET,
+            ],
         ),
     ];
     let is_idle = match model.place {
@@ -119,13 +142,13 @@ fn is_offered(model: &Model, command: Command) -> bool {
             if matches!(
                 command,
                 Command::App(AppCommand::Actions | AppCommand::Sql | AppCommand::Pause)
-                    | Command::Ticket(TicketCommand::Export)
+                    | Command::Ticket(SupportCaseCommand::Export)
             ) =>
         {
             true
         }
         // Letters start the search there.
-        Place::Screen(ScreenId::TICKET)
+        Place::Screen(ScreenId::SUPPORT_TICKET)
             if matches!(
                 command,
                 Command::App(
@@ -133,41 +156,41 @@ fn is_offered(model: &Model, command: Command) -> bool {
                 )
             ) =>
         {
-            model.is_browsing()
+            model.has_no_dialog_or_prompt()
         }
         Place::Screen(here) => only_on
             .iter()
             .any(|(only, screens)| *only == command && !screens.contains(&here)),
-        Place::Ticket(..) => !model.screens.answer.offers(&model.world, command),
+        Place::Ticket(..) => !model
+            .screens
+            .answer
+            .footer_offers_command(&model.world, command),
         Place::Record(..) => false,
     };
-    model.world.setup.team.seat.allows(command) && !(is_idle && model.is_browsing())
+    model.world.setup.team.seat.allows_command(command)
+        && !(is_idle && model.has_no_dialog_or_prompt())
 }
 
-/// Returns the coach's rows and their area, which is taken from the body. A narrow window needs two
-/// rows.
-fn coach(
+/// Returns the lines of the coaching hint of a practice drill, and their area, which is taken from the page's body. A
+/// narrow window needs two lines.
+fn lay_out_coaching_hint(
     model: &Model,
-    page: &mut Page,
+    page: &mut PageLayout,
     canvas: &Canvas<'_>,
     now: Now,
 ) -> Option<(Rect, Vec<Line>)> {
     // A dialog explains its own keys.
     let drill = model.drill.as_ref().filter(|_| model.dialog.is_none())?;
-    let target = model.target();
-    let here = Position {
+    let target = model.selected_record_id();
+    let here = LearnerPageAndCursor {
         place: &model.place,
         target: target.as_ref(),
     };
-    let line = Line::new(Role::Info, format!(" COACH {}  ", drill.clock(now))).then(hint(
-        drill,
-        &model.world,
-        here,
-        now,
-    )?);
-    let mut rows = wrapped(&[line], usize::from(page.body.width), canvas);
+    let line = Line::new(Role::Info, format!(" COACH {}  ", drill.timer_text(now)))
+        .append_plain(coach_hint(drill, &model.world, here, now)?);
+    let mut rows = wrap_lines(&[line], usize::from(page.body.width), canvas);
     rows.truncate(2);
-    let (body, place) = bottom(
+    let (body, place) = split_bottom(
         page.body,
         u16::try_from(rows.len())
             .unwrap_or(1)
@@ -177,7 +200,7 @@ fn coach(
     Some((place, rows))
 }
 
-pub fn band_role(kind: EnvironmentKind) -> Role {
+pub fn environment_label_style(kind: EnvironmentKind) -> Role {
     match kind {
         EnvironmentKind::Production => Role::BandProduction,
         EnvironmentKind::Staging => Role::BandStaging,
@@ -186,21 +209,34 @@ pub fn band_role(kind: EnvironmentKind) -> Role {
     }
 }
 
-pub fn data_age(freshness: Freshness) -> (String, Role) {
+pub fn data_age_label(freshness: DataFreshness) -> (String, Role) {
     match freshness {
-        Freshness::Waiting => ("data NOT KNOWN".to_owned(), Role::Unknown),
-        Freshness::Fresh(old) => (format!("data {} old", spoken(old)), Role::Dim),
-        Freshness::Ageing(old) => (format!("data {} old", spoken(old)), Role::Caution),
-        Freshness::Stale(old) => (format!("data STALE {}", format_duration(old)), Role::Stale),
-        Freshness::Lost(Some(old)) => (format!("data STALE {}", format_duration(old)), Role::Lost),
-        Freshness::Lost(None) => ("data NOT KNOWN".to_owned(), Role::Lost),
-        Freshness::Paused(old) => (format!("PAUSED {}", format_duration(old)), Role::Stale),
+        DataFreshness::Waiting => ("data NOT KNOWN".to_owned(), Role::Unknown),
+        DataFreshness::Fresh(old) => (
+            format!("data {} old", format_duration_for_prose(old)),
+            Role::Dim,
+        ),
+        DataFreshness::Ageing(old) => (
+            format!("data {} old", format_duration_for_prose(old)),
+            Role::Caution,
+        ),
+        DataFreshness::Stale(old) => (format!("data STALE {}", format_duration(old)), Role::Stale),
+        DataFreshness::Lost(Some(old)) => {
+            (format!("data STALE {}", format_duration(old)), Role::Lost)
+        }
+        DataFreshness::Lost(None) => ("data NOT KNOWN".to_owned(), Role::Lost),
+        DataFreshness::Paused(old) => (format!("PAUSED {}", format_duration(old)), Role::Stale),
     }
 }
 
-fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
-    let (environment, age) = (&model.world.setup.context.environment, data_age(freshness));
-    let writes = model.plan().is_some_and(PlanDialog::writes);
+fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> StatusBar {
+    let (environment, age) = (
+        &model.world.setup.context.environment,
+        data_age_label(freshness),
+    );
+    let writes = model
+        .plan_dialog()
+        .is_some_and(PlanDialog::is_change_in_progress);
     let mode = (
         if writes { "WRITE (this plan only)" } else { "" }.to_owned(),
         Role::Write,
@@ -211,11 +247,14 @@ fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
         .facts
         .as_ref()
         .is_some_and(|facts| facts.read_only.is_some());
-    if read_only || model.world.setup.acting == Acting::Off {
+    if read_only || model.world.setup.acting == WriteMode::Off {
         extra.push("read-only".into());
     }
-    Band {
-        environment: (environment.badge(), band_role(environment.kind)),
+    StatusBar {
+        environment: (
+            environment.banner_text(),
+            environment_label_style(environment.kind),
+        ),
         database: model
             .world
             .facts
@@ -224,11 +263,11 @@ fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
         mode,
         extra,
         age,
-        clock: clock(now.0),
+        clock: format_time_of_day(now.0),
     }
 }
 
-fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+fn draw_tabs_or_breadcrumb(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.place {
         Place::Record(id, from) | Place::Ticket(id, from) => {
             let from_title = model
@@ -237,15 +276,15 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 .map_or("", |screen| screen.titles(&model.world)[0]);
             let order = model
                 .screens
-                .list(*from)
-                .map_or(&[][..], |list| list.list.order());
+                .record_list(*from)
+                .map_or(&[][..], |list| list.list.row_order());
             let mut right = Line::empty();
             let walks = matches!(model.place, Place::Record(..));
             if let Some(place) = order.iter().position(|other| other == id).filter(|_| walks) {
                 let text = format!("{} of {}  ", place.saturating_add(1), order.len());
                 right = Line::new(Role::Dim, text)
-                    .and(Role::Key, "J/K")
-                    .then(" next ");
+                    .append_styled(Role::Key, "J/K")
+                    .append_plain(" next ");
             }
             let what = match &model.place {
                 Place::Ticket(..) => "charged twice? > ",
@@ -256,17 +295,17 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let room = usize::from(area.width).saturating_sub(taken);
             let name = match &model.place {
                 Place::Ticket(..) => model.screens.answer.title(id),
-                Place::Record(..) | Place::Screen(_) => model.world.name_of(id),
+                Place::Record(..) | Place::Screen(_) => model.world.payment_display_label(id),
             };
-            let name = cut(&name, room, Keep::End, canvas.charset());
-            canvas.line(
+            let name = truncate_to_width(&name, room, EndKeptOnTruncation::End, canvas.charset());
+            canvas.draw_line(
                 area,
-                &Line::new(Role::Dim, lead).and(Role::Selected, format!(" {name} ")),
+                &Line::new(Role::Dim, lead).append_styled(Role::Selected, format!(" {name} ")),
             );
-            canvas.line_right(area, &right);
+            canvas.draw_right_aligned(area, &right);
         }
         Place::Screen(here) => {
-            let goes = model.world.setup.team.seat.allows(Command::Go);
+            let goes = model.world.setup.team.seat.allows_command(Command::Go);
             let shown = model
                 .screens
                 .tabs
@@ -275,9 +314,9 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let row = shown.map(|screen| {
                 let ((count, role), name) = (screen.count(&model.world), screen.name());
                 let here = if name.id == *here {
-                    Here::Yes
+                    IsCurrentTab::Yes
                 } else {
-                    Here::No
+                    IsCurrentTab::No
                 };
                 Tab {
                     digit: name.id.0,
@@ -288,31 +327,40 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 }
             });
             let row: Vec<Tab> = row.collect();
-            tabs::draw(canvas, area, &row);
+            tabs::draw_tab_bar(canvas, area, &row);
         }
     }
 }
 
-fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness, now: Now) {
+fn draw_stale_data_banner(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    freshness: DataFreshness,
+    now: Now,
+) {
     match freshness {
-        Freshness::Lost(_) => {
+        DataFreshness::Lost(_) => {
             canvas.clear(area, Role::Lost);
-            canvas.line(area, &Line::new(Role::Lost, lost_banner(model, now)));
+            canvas.draw_line(
+                area,
+                &Line::new(Role::Lost, database_lost_banner_text(model, now)),
+            );
         }
-        Freshness::Stale(_) | Freshness::Paused(_) => {
+        DataFreshness::Stale(_) | DataFreshness::Paused(_) => {
             canvas.clear(area, Role::Stale);
             let why = model
                 .world
                 .latest_poll
-                .why_no_action(model.world.setup.poll_every, now)
+                .actions_disabled_reason(model.world.setup.poll_every, now)
                 .unwrap_or_default();
-            canvas.line(area, &Line::new(Role::Stale, format!(" {why}")));
+            canvas.draw_line(area, &Line::new(Role::Stale, format!(" {why}")));
         }
-        Freshness::Waiting | Freshness::Fresh(_) | Freshness::Ageing(_) => {}
+        DataFreshness::Waiting | DataFreshness::Fresh(_) | DataFreshness::Ageing(_) => {}
     }
 }
 
-fn lost_banner(model: &Model, now: Now) -> String {
+fn database_lost_banner_text(model: &Model, now: Now) -> String {
     // The database responds, but its tables are not mapped.
     if let Some(StoreError::CannotAnswer { .. }) =
         model.world.latest_poll.errors.back().map(|last| &last.why)
@@ -323,7 +371,7 @@ fn lost_banner(model: &Model, now: Now) -> String {
     let since = model
         .world
         .latest_poll
-        .lost_since()
+        .failing_since()
         .map_or_else(String::new, |since| {
             format!(
                 " {} ago",
@@ -331,43 +379,54 @@ fn lost_banner(model: &Model, now: Now) -> String {
             )
         });
     let seen = if model.world.latest_poll.snapshot().is_some() {
-        format!("Numbers are as of {}.", model.world.latest_poll.as_of())
+        format!(
+            "Numbers are as of {}.",
+            model.world.latest_poll.as_of_time_label()
+        )
     } else {
         "No data has been read yet.".to_owned()
     };
-    format!("XX {DATABASE_LOST}{since}. {seen} Actions are off. XX")
+    format!("XX {DATABASE_LOST_BANNER}{since}. {seen} Actions are off. XX")
 }
 
-fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness, now: Now) {
+fn draw_notice_or_input_line(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    freshness: DataFreshness,
+    now: Now,
+) {
     // Search text is typed in the box at the top of its own screen.
     if let Some(line) = model
         .line
         .as_ref()
-        .filter(|line| !matches!(line.typing, Typing::Find))
+        .filter(|line| !matches!(line.typing, LineInputPurpose::Find))
     {
-        let names = completions(model, line).join(" ");
+        let names = input_line_completions(model, line).join(" ");
         let (sign, hint) = match line.typing {
-            Typing::Filter(_) => (
+            LineInputPurpose::Filter(_) => (
                 "/",
                 format!("word field:value amount>100 age>1h !not {names}"),
             ),
-            Typing::Command(_) | Typing::Find if names.is_empty() => (":", names),
-            Typing::Command(_) | Typing::Find => (":", format!("Tab: {names}")),
+            LineInputPurpose::Command(_) | LineInputPurpose::Find if names.is_empty() => {
+                (":", names)
+            }
+            LineInputPurpose::Command(_) | LineInputPurpose::Find => (":", format!("Tab: {names}")),
         };
         let shown = Line::new(Role::Key, sign)
-            .and(Role::Field, line.field.shown())
-            .and(Role::Dim, format!("   {hint}"));
-        canvas.line(area, &shown);
+            .append_styled(Role::Field, line.field.text_with_cursor())
+            .append_styled(Role::Dim, format!("   {hint}"));
+        canvas.draw_line(area, &shown);
         return;
     }
-    if let Some(notice) = model.notice.as_ref().filter(|n| n.is_current(now)) {
+    if let Some(notice) = model.notice.as_ref().filter(|n| n.is_visible(now)) {
         let sign = if notice.role == Role::Caution {
             " ! "
         } else {
             " i "
         };
         let text = Line::new(notice.role, format!("{sign}{}", notice.text));
-        let rows = wrapped(&[text], usize::from(area.width), canvas);
+        let rows = wrap_lines(&[text], usize::from(area.width), canvas);
         // A long notice also uses up to three rows above.
         let needed = u16::try_from(rows.len().saturating_sub(1)).unwrap_or(u16::MAX);
         let more = needed.min(3).min(area.y.saturating_sub(3));
@@ -377,23 +436,26 @@ fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshne
             ..area
         };
         canvas.clear(place, Role::Normal);
-        canvas.lines(place, &rows);
+        canvas.draw_lines(place, &rows);
         return;
     }
     if model.files_in_progress > 0 {
         let text = " i Looking the payments up, and then writing the files.";
-        canvas.line(area, &Line::new(Role::Info, text));
+        canvas.draw_line(area, &Line::new(Role::Info, text));
         return;
     }
     if let Some(look_up) = &model.world.look_up {
-        canvas.line(
+        canvas.draw_line(
             area,
-            &Line::new(Role::Info, format!(" i {}", look_up.status())),
+            &Line::new(Role::Info, format!(" i {}", look_up.status_line())),
         );
         return;
     }
     // A small window has no row for the banner, so show it here.
-    if matches!(freshness, Freshness::Lost(_)) && canvas.area().height < 12 {
-        canvas.line(area, &Line::new(Role::Lost, lost_banner(model, now)));
+    if matches!(freshness, DataFreshness::Lost(_)) && canvas.area().height < 12 {
+        canvas.draw_line(
+            area,
+            &Line::new(Role::Lost, database_lost_banner_text(model, now)),
+        );
     }
 }

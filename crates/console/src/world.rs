@@ -1,24 +1,24 @@
 //! The data that screens draw: the latest poll, records read in full, marks and the startup
 //! settings.
 //!
-//! Screens read a [`World`], and only `update` writes it. It does not depend on screens or dialogs.
+//! Screens read a [`ConsoleData`], and only `update` writes it. It does not depend on screens or dialogs.
 
 use std::collections::BTreeMap;
 
 use crate::keys::keymap::Command;
-use crate::msg::{GroupMsg, GuardMsg};
+use crate::msg::{BulkTaskResponse, PlanDialogResponse};
 use crate::place::TimeFormat;
-use crate::texts::READ_ONLY;
-use crate::ui::Look;
+use crate::texts::READ_ONLY_NOTICE;
+use crate::ui::Appearance;
 use guard::action::Request;
-use guard::plan::step_for;
-use guard::record_facts::RecordFacts;
+use guard::plan::decide_recovery_for_lease_holder;
+use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::PlanId;
-use guard::server::ServerFacts;
-use monitor::alarm::{Assessment, Normals};
-use monitor::cause::Group;
-use monitor::snapshot::{Attention, Signal, Snapshot};
-use monitor::trend::History;
+use guard::server::DatabaseServerInfo;
+use monitor::alarm::{AlarmAssessment, AlarmThresholds};
+use monitor::cause::RecordsWithSameCause;
+use monitor::snapshot::{OperatorAttention, Signal, Snapshot};
+use monitor::trend::SignalCountHistory;
 use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
 use payments::policy::Context;
@@ -34,28 +34,28 @@ pub mod open_payments;
 pub mod retry_requests;
 pub mod team;
 
-use latest_poll::{Freshness, LatestPoll};
-use lesson::Practice;
-use look_up::RunningLookUp;
-use marks::Marks;
+use latest_poll::{DataFreshness, LatestPoll};
+use lesson::PracticeDrillCatalogue;
+use look_up::RunningProviderLookUp;
+use marks::MarkedRecords;
 use retry_requests::RetryRequests;
-use team::Team;
+use team::TeamSettings;
 
-/// The maximum number of records kept in full. The oldest reads are dropped first.
-pub const MOST_OPENED_RECORDS: usize = 500;
+/// The maximum number of fully loaded payment records that are cached. Those read longest ago are dropped first.
+pub const MAX_CACHED_RECORDS: usize = 500;
 
-/// The time for which a record that is no longer listed is kept, unless a record or dialog is open.
-const ENDED_KEPT: Seconds = Seconds(60);
+/// How long a payment record stays cached after it has left the lists, unless a record or dialog is open.
+const UNLISTED_RECORD_CACHE_TTL: Seconds = Seconds(60);
 
-/// The limits for look-ups kept in memory: the number of records, and the look-ups for each. The
-/// second equals the limit for stored look-ups.
-pub const MOST_LOOKED_UP_RECORDS: usize = 1_000;
-pub const MOST_LOOK_UPS: usize = 50;
+/// The limits for provider look-ups that are kept in memory: the number of payment records, and the number of look-ups
+/// for each. The second equals the limit for look-ups that the database stores.
+pub const MAX_RECORDS_IN_LOOK_UP_CACHE: usize = 1_000;
+pub const MAX_LOOK_UPS_PER_RECORD: usize = 50;
 
 /// Whether the console may make changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Acting {
-    /// With `--act`.
+pub enum WriteMode {
+    /// The console was started with `--act`, so it may make changes.
     On,
     Off,
 }
@@ -63,8 +63,8 @@ pub enum Acting {
 /// Whether an approver's console can be opened beside this one. Only a demo offers one, for
 /// practising alone.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum SecondOperator {
-    /// Not offered. The approver starts their own console.
+pub enum DemoApproverConsole {
+    /// No approver's console is offered, so the approver starts their own.
     #[default]
     None,
     /// This command opens the approver's console in another terminal.
@@ -74,59 +74,59 @@ pub enum SecondOperator {
 
 /// The startup settings of the console.
 #[derive(Debug, Clone)]
-pub struct Setup {
-    /// The operator, environment and policy. The role is filled in on connecting.
+pub struct ConsoleSettings {
+    /// The operator, the environment and the policy. The database role is filled in on connecting.
     pub context: Context,
-    /// Whether changes may be planned.
-    pub acting: Acting,
-    pub look: Look,
+    /// Whether the operator may plan actions that change payments.
+    pub acting: WriteMode,
+    pub look: Appearance,
     /// The polling interval.
     pub poll_every: Seconds,
-    pub normals: Normals,
-    /// The approver's console of a demo.
-    pub second: SecondOperator,
-    /// The available drills, and the one that is running.
-    pub practice: Practice,
-    pub team: Team,
+    pub normals: AlarmThresholds,
+    /// Whether and how an approver's console can be opened beside this one in a demo.
+    pub second: DemoApproverConsole,
+    /// The available practice drills, and the one that is running.
+    pub practice: PracticeDrillCatalogue,
+    pub team: TeamSettings,
 }
 
 #[derive(Debug)]
-pub struct World {
-    pub setup: Setup,
-    /// The facts about the server, read on connecting.
-    pub facts: Option<ServerFacts>,
-    /// The snapshot and its age.
+pub struct ConsoleData {
+    pub setup: ConsoleSettings,
+    /// The details of the database server, such as its version and the login role, which are read on connecting.
+    pub facts: Option<DatabaseServerInfo>,
+    /// The latest snapshot of the database, and its age.
     pub latest_poll: LatestPoll,
-    pub attention: Attention,
-    /// Samples of the signals since the start.
-    pub histories: BTreeMap<Signal, History>,
-    /// Records marked for an action on several.
-    pub marks: Marks,
+    pub attention: OperatorAttention,
+    /// The history of each monitored count, such as stuck records, since the console started.
+    pub histories: BTreeMap<Signal, SignalCountHistory>,
+    /// The records that the operator has marked for a bulk action.
+    pub marks: MarkedRecords,
     /// The format in which times are shown.
     pub zone: TimeFormat,
-    /// The newest full read of each record.
-    pub records: BTreeMap<RecordId, RecordFacts>,
-    /// The last record that could not be read in full, and the error.
+    /// The most recently loaded full details of each payment record.
+    pub records: BTreeMap<RecordId, RecordWithHistory>,
+    /// The last payment record whose details could not be loaded, and the error.
     pub trouble: Option<(RecordId, String)>,
-    /// The retry requests for the service's recoverer, and their states.
+    /// The operators' requests that the payment service retry a payment, and their states.
     pub retry_requests: RetryRequests,
-    /// Look-ups that are not stored: kept for this session.
+    /// The results of provider look-ups that the database did not store. They are kept in memory for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
-    pub look_up: Option<RunningLookUp>,
+    pub look_up: Option<RunningProviderLookUp>,
     /// Columns and rows of the terminal.
     pub size: (u16, u16),
 }
 
-impl World {
-    /// Creates a world that has no data yet.
-    pub fn new(setup: Setup) -> Self {
+impl ConsoleData {
+    /// Creates the console's initial state, which has no data yet.
+    pub fn new(setup: ConsoleSettings) -> Self {
         Self {
             setup,
             facts: None,
             latest_poll: LatestPoll::default(),
-            attention: Attention::Close,
+            attention: OperatorAttention::Close,
             histories: BTreeMap::new(),
-            marks: Marks::default(),
+            marks: MarkedRecords::default(),
             zone: TimeFormat::Ages,
             records: BTreeMap::new(),
             trouble: None,
@@ -142,98 +142,113 @@ impl World {
     }
 
     /// Returns how current the data is.
-    pub fn freshness(&self, now: Now) -> Freshness {
+    pub fn data_freshness(&self, now: Now) -> DataFreshness {
         self.latest_poll
-            .freshness(self.attention.poll_every(self.setup.poll_every), now)
+            .freshness(self.attention.poll_interval(self.setup.poll_every), now)
     }
 
     /// Returns the database time from which ages are computed. For a stale snapshot it is the time
     /// of the snapshot, so that its ages stop growing.
-    pub fn db_now(&self, now: Now) -> Instant {
+    pub fn database_time_for_ages(&self, now: Now) -> Instant {
         match self.latest_poll.snapshot() {
-            Some(snapshot) if self.freshness(now).is_old() => snapshot.db_now,
-            Some(_) | None => self.latest_poll.db_now(now),
+            Some(snapshot) if self.data_freshness(now).is_outdated() => snapshot.db_now,
+            Some(_) | None => self.latest_poll.estimated_database_time(now),
         }
     }
 
-    /// Returns the newest known version of a record.
-    pub fn record(&self, id: &RecordId) -> Option<&Record> {
+    /// Returns the newest known version of a payment record.
+    pub fn newest_record_version(&self, id: &RecordId) -> Option<&Record> {
         let read = self.records.get(id).map(|d| &d.detail.record);
-        match (self.latest_poll.record(id), read) {
+        match (self.latest_poll.find_listed_record(id), read) {
             (Some(polled), Some(read)) if read.changed_at > polled.changed_at => Some(read),
             (Some(polled), _) => Some(polled),
             (None, read) => read,
         }
     }
 
-    /// Returns the error from the last attempt to read this record in full.
-    pub fn trouble_of(&self, id: &RecordId) -> Option<&str> {
+    /// Returns the error from the last attempt to load the full details of this payment record.
+    pub fn record_read_error(&self, id: &RecordId) -> Option<&str> {
         self.trouble
             .as_ref()
             .filter(|(of, _)| of == id)
             .map(|(_, why)| why.as_str())
     }
 
-    /// Returns the next step for a record that was read in full.
-    pub fn step(&self, id: &RecordId, now: Now) -> Option<Step> {
+    /// Returns the next recovery step for a payment record whose full details have been loaded.
+    pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<Step> {
         let facts = self.records.get(id)?;
         let context = &self.setup.context;
-        let at = self.db_now(now).max(facts.at);
-        Some(step_for(facts, context, &context.holder(), at).step)
+        let at = self.database_time_for_ages(now).max(facts.at);
+        Some(
+            decide_recovery_for_lease_holder(
+                facts,
+                context,
+                &context.operator_as_lease_holder(),
+                at,
+            )
+            .step,
+        )
     }
 
-    /// Returns the snapshot and its alarms.
-    pub fn assessed(&self) -> Option<(&Snapshot, &Assessment)> {
-        let situation = &self.latest_poll.shown()?.situation;
+    /// Returns the displayed database snapshot and the alarms that it raises.
+    pub fn snapshot_with_alarms(&self) -> Option<(&Snapshot, &AlarmAssessment)> {
+        let situation = &self.latest_poll.displayed_snapshot()?.situation;
         Some((
             situation.snapshot(),
-            situation.assessment(&self.setup.normals),
+            situation.alarm_assessment(&self.setup.normals),
         ))
     }
 
-    /// Groups the waiting payments by cause, the largest group first.
-    pub fn causes(&self) -> &[Group] {
-        let Some(seen) = self.latest_poll.shown() else {
+    /// Groups the stuck payments by cause, the largest group first.
+    pub fn payments_grouped_by_cause(&self) -> &[RecordsWithSameCause] {
+        let Some(seen) = self.latest_poll.displayed_snapshot() else {
             return &[];
         };
-        seen.situation.causes(self.setup.context.policy.stuck_after)
+        seen.situation
+            .records_by_cause(self.setup.context.policy.stuck_after)
     }
 
-    /// Returns the listed records that the Overview's headline counts.
-    pub fn waiting(&self) -> Vec<&Record> {
-        let Some(seen) = self.latest_poll.shown() else {
+    /// Returns the unresolved payment records in the lists, which the headline of the Overview screen counts.
+    pub fn unresolved_records(&self) -> Vec<&Record> {
+        let Some(seen) = self.latest_poll.displayed_snapshot() else {
             return Vec::new();
         };
         seen.situation
-            .unresolved(self.setup.context.policy.stuck_after)
+            .unresolved_records(self.setup.context.policy.stuck_after)
     }
 
-    /// Returns the plan of an approval request that is one step of several.
-    pub fn group_of(&self, number: ApprovalId) -> Option<PlanId> {
+    /// Returns the id of the bulk plan that an approval request belongs to, if there is one.
+    pub fn bulk_plan_id_of_approval(&self, number: ApprovalId) -> Option<PlanId> {
         let requests = self.snapshot()?.approvals.value()?;
-        monitor::approvals::group_of(requests.iter().find(|request| request.number == number)?)
+        monitor::approvals::group_plan_id(requests.iter().find(|request| request.number == number)?)
     }
 
-    /// Orders records for a look-up: the least recently looked up first, then the oldest.
-    pub fn to_look_up<'r>(&self, records: impl Iterator<Item = &'r Record>) -> Vec<RecordId> {
+    /// Orders payment records for a provider look-up: the least recently looked up first, then the oldest.
+    pub fn ids_by_least_recent_look_up<'r>(
+        &self,
+        records: impl Iterator<Item = &'r Record>,
+    ) -> Vec<RecordId> {
         let asked = |id: &RecordId| Some(self.records.get(id)?.evidence.first()?.started_at);
         let mut all: Vec<&Record> = records.collect();
         all.sort_by_key(|record| (asked(&record.id), record.created_at));
         all.into_iter().map(|record| record.id.clone()).collect()
     }
 
-    /// Returns the reason why a request cannot be started at all, with advice. The guard makes the
-    /// checks that depend on the record.
-    pub fn why_not(&self, request: Request, now: Now) -> Option<String> {
-        if let Some(why) = self.latest_poll.why_no_action(self.setup.poll_every, now) {
+    /// Returns the reason why an operator's action cannot be started at all, with advice. The checks that depend on the
+    /// payment record are left to the guard.
+    pub fn action_blocked_reason(&self, request: Request, now: Now) -> Option<String> {
+        if let Some(why) = self
+            .latest_poll
+            .actions_disabled_reason(self.setup.poll_every, now)
+        {
             return Some(why);
         }
         if request == Request::LookUp {
             return None;
         }
         let seat = self.setup.team.seat;
-        if !seat.allows(Command::Ask(request))
-            || (seat == team::Seat::Support && self.setup.acting == Acting::Off)
+        if !seat.allows_command(Command::Ask(request))
+            || (seat == team::ConsoleUserRole::Support && self.setup.acting == WriteMode::Off)
         {
             return Some(
                 "Only payments on-call can do that. Press Y on the verdict page to copy the \
@@ -241,8 +256,8 @@ impl World {
                     .into(),
             );
         }
-        if self.setup.acting == Acting::Off {
-            return Some(READ_ONLY.into());
+        if self.setup.acting == WriteMode::Off {
+            return Some(READ_ONLY_NOTICE.into());
         }
         match &self.facts {
             None => Some(
@@ -253,43 +268,48 @@ impl World {
         }
     }
 
-    /// Like [`Self::why_not`], for the operator's own plan. Someone who may only approve can read
-    /// plans but not make them.
-    pub fn why_no_plan(&self, request: Request, now: Now) -> Option<String> {
-        self.why_not(request, now)
+    /// Like [`Self::action_blocked_reason`], but for an action that the operator plans themselves. Someone who may
+    /// only approve can read plans but not make them.
+    pub fn action_planning_blocked_reason(&self, request: Request, now: Now) -> Option<String> {
+        self.action_blocked_reason(request, now)
             .or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
     }
 
     /// The rows of a list that fit one page.
-    pub fn page_rows(&self) -> usize {
+    pub fn rows_per_page(&self) -> usize {
         usize::from(self.size.1.saturating_sub(12)).max(1)
     }
 
-    /// Stores the record from a response for the plan dialog.
-    pub fn keep_from(&mut self, answer: &mut GuardMsg) {
+    /// Caches the payment records that are contained in a response for the plan dialog.
+    pub fn cache_records_from_response(&mut self, answer: &mut PlanDialogResponse) {
         match answer {
-            GuardMsg::Prepared(read) | GuardMsg::Checked(read) => {
-                read.iter_mut().flatten().for_each(|facts| self.keep(facts));
+            PlanDialogResponse::Prepared(read) | PlanDialogResponse::Checked(read) => {
+                read.iter_mut()
+                    .flatten()
+                    .for_each(|facts| self.cache_record(facts));
             }
-            GuardMsg::Acted(acted) => acted
+            PlanDialogResponse::Acted(acted) => acted
                 .after
                 .iter_mut()
                 .flatten()
-                .for_each(|facts| self.keep(facts)),
-            GuardMsg::Group(GroupMsg::LookedUp(_, reports)) => {
+                .for_each(|facts| self.cache_record(facts)),
+            PlanDialogResponse::Group(BulkTaskResponse::LookedUp(_, reports)) => {
                 for (facts, evidence) in reports.iter_mut().flat_map(|report| &mut report.result) {
                     if evidence.id.is_none() {
-                        self.keep_for_session(facts.detail.record.id.clone(), evidence.clone());
+                        self.keep_look_up_in_memory(
+                            facts.detail.record.id.clone(),
+                            evidence.clone(),
+                        );
                     }
-                    self.keep(facts);
+                    self.cache_record(facts);
                 }
             }
-            GuardMsg::ReadBack(_) | GuardMsg::Group(_) => {}
+            PlanDialogResponse::ReadBack(_) | PlanDialogResponse::Group(_) => {}
         }
     }
 
-    /// Adds this session's look-ups to a record that was read in full, and stores it.
-    pub fn keep(&mut self, facts: &mut RecordFacts) {
+    /// Adds this session's provider look-ups to a fully loaded payment record, and caches the record.
+    pub fn cache_record(&mut self, facts: &mut RecordWithHistory) {
         let id = facts.detail.record.id.clone();
         if let Some(own) = self.session_evidence.get(&id) {
             let stored: Vec<_> = facts.evidence.iter().map(|e| e.started_at).collect();
@@ -303,34 +323,43 @@ impl World {
                 .sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
         }
         self.retry_requests
-            .read_whole(facts, &self.setup.context.operator);
+            .update_from_record(facts, &self.setup.context.operator);
         let newer_is_kept = self.records.get(&id).is_some_and(|kept| kept.at > facts.at);
         if !newer_is_kept {
             self.records.insert(id, facts.clone());
         }
-        drop_oldest(&mut self.records, MOST_OPENED_RECORDS, |facts| facts.at);
+        evict_oldest_if_over_limit(&mut self.records, MAX_CACHED_RECORDS, |facts| facts.at);
     }
 
-    /// Keeps a look-up that the database did not store.
-    pub fn keep_for_session(&mut self, id: RecordId, evidence: Evidence) {
+    /// Keeps in memory the result of a provider look-up that the database did not store.
+    pub fn keep_look_up_in_memory(&mut self, id: RecordId, evidence: Evidence) {
         let own = self.session_evidence.entry(id).or_default();
         own.push(evidence);
-        own.drain(..own.len().saturating_sub(MOST_LOOK_UPS));
-        drop_oldest(&mut self.session_evidence, MOST_LOOKED_UP_RECORDS, |own| {
-            own.last().map(|last| last.started_at)
-        });
+        own.drain(..own.len().saturating_sub(MAX_LOOK_UPS_PER_RECORD));
+        evict_oldest_if_over_limit(
+            &mut self.session_evidence,
+            MAX_RECORDS_IN_LOOK_UP_CACHE,
+            |own| own.last().map(|last| last.started_at),
+        );
     }
 
-    /// Drops old reads of records that are no longer listed. Opening one reads it again.
-    pub fn forget_ended(&mut self, now: Now) {
-        let (oldest, latest_poll) = (ENDED_KEPT.before(self.db_now(now)), &self.latest_poll);
+    /// Evicts old cached payment records that are no longer in any list. Opening such a record loads it again.
+    pub fn evict_unlisted_records(&mut self, now: Now) {
+        let (oldest, latest_poll) = (
+            UNLISTED_RECORD_CACHE_TTL.before(self.database_time_for_ages(now)),
+            &self.latest_poll,
+        );
         self.records
-            .retain(|id, facts| facts.at > oldest || latest_poll.record(id).is_some());
+            .retain(|id, facts| facts.at > oldest || latest_poll.find_listed_record(id).is_some());
     }
 }
 
-/// Removes the oldest entry if there are more than `most`.
-fn drop_oldest<T, At: Ord>(all: &mut BTreeMap<RecordId, T>, most: usize, at: impl Fn(&T) -> At) {
+/// Removes the oldest entry of a cache if it has more than `most` entries.
+fn evict_oldest_if_over_limit<T, At: Ord>(
+    all: &mut BTreeMap<RecordId, T>,
+    most: usize,
+    at: impl Fn(&T) -> At,
+) {
     if all.len() > most
         && let Some(oldest) = all
             .iter()

@@ -15,34 +15,34 @@ use toml::de::DeTable;
 
 use payments::time::Seconds;
 
-pub use section::{Alias, Section, VALID_KEYS};
+pub use section::{KeyAlias, Section, VALID_KEYS_MESSAGE_PREFIX};
 
-/// One mistake in a file.
+/// An error in a TOML file, with its line number.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Mistake {
+pub struct TomlFileError {
     /// The line number, counted from 1.
     pub line: usize,
     /// The message, which says what is wrong and how to fix it.
     pub what: String,
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for TomlFileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}: {}", self.line, self.what)
     }
 }
 
-/// A value with its position in the file, for later checks.
-pub type Placed<T> = Spanned<T>;
+/// A value with its position in the TOML file, so that later checks can report its line.
+pub type WithSourceSpan<T> = Spanned<T>;
 
-/// A file that is being read, and the mistakes found so far.
+/// A TOML file that is being read, and the errors found in it so far.
 #[derive(Debug)]
-pub struct Reading<'t> {
+pub struct TomlReader<'t> {
     text: &'t str,
-    mistakes: RefCell<Vec<Mistake>>,
+    mistakes: RefCell<Vec<TomlFileError>>,
 }
 
-impl<'t> Reading<'t> {
+impl<'t> TomlReader<'t> {
     pub fn new(text: &'t str) -> Self {
         Self {
             text,
@@ -52,29 +52,29 @@ impl<'t> Reading<'t> {
 
     /// Returns the top-level table. Syntax errors are recorded as mistakes, and the rest of the
     /// file is still read.
-    pub fn top(&self) -> Section<'_> {
+    pub fn root_table(&self) -> Section<'_> {
         let (table, errors) = DeTable::parse_recoverable(self.text);
         for error in errors {
             // The parser's own message names what it expected, never a value.
-            self.wrong(&error.span().unwrap_or(0..0), error.message());
+            self.report_error(&error.span().unwrap_or(0..0), error.message());
         }
         Section::new(self, String::new(), table.span(), table.into_inner())
     }
 
-    /// Records a mistake at a position.
-    pub fn wrong(&self, at: &Range<usize>, what: impl Into<String>) {
-        self.wrong_on_line(self.line_of(at), what);
+    /// Records an error at a position in the TOML file.
+    pub fn report_error(&self, at: &Range<usize>, what: impl Into<String>) {
+        self.report_error_on_line(self.line_number(at), what);
     }
 
-    fn wrong_on_line(&self, line: usize, what: impl Into<String>) {
-        self.mistakes.borrow_mut().push(Mistake {
+    fn report_error_on_line(&self, line: usize, what: impl Into<String>) {
+        self.mistakes.borrow_mut().push(TomlFileError {
             line,
             what: what.into(),
         });
     }
 
     /// Returns the line number of a position, counted from 1.
-    fn line_of(&self, at: &Range<usize>) -> usize {
+    fn line_number(&self, at: &Range<usize>) -> usize {
         let before = self.text.get(..at.start).unwrap_or(self.text);
         before
             .bytes()
@@ -83,8 +83,8 @@ impl<'t> Reading<'t> {
             .saturating_add(1)
     }
 
-    /// Returns all mistakes, sorted by line.
-    pub fn mistakes(self) -> Vec<Mistake> {
+    /// Returns all errors found in the file, sorted by line.
+    pub fn into_errors(self) -> Vec<TomlFileError> {
         let mut mistakes = self.mistakes.into_inner();
         mistakes.sort();
         mistakes.dedup();
@@ -94,7 +94,7 @@ impl<'t> Reading<'t> {
 
 /// Whether two keys differ by at most one letter that is wrong, missing, added or swapped with its
 /// neighbour.
-fn is_near(known: &str, typed: &str) -> bool {
+fn is_likely_typo(known: &str, typed: &str) -> bool {
     let (known, typed): (Vec<char>, Vec<char>) = (
         known.chars().collect(),
         typed.to_lowercase().replace('-', "_").chars().collect(),
@@ -115,7 +115,7 @@ fn is_near(known: &str, typed: &str) -> bool {
 /// Parses a duration such as "5m" or "1h 30m" into whole seconds. A capital M is refused, because
 /// it was almost certainly meant as minutes.
 pub fn parse_duration(text: &str) -> Result<Seconds, String> {
-    let length = parse_period(text)?;
+    let length = parse_duration_with_months(text)?;
     let mut units = text.split(|c: char| !c.is_alphabetic());
     if units.any(|unit| unit == "M") {
         return Err(
@@ -128,7 +128,7 @@ pub fn parse_duration(text: &str) -> Result<Seconds, String> {
 }
 
 /// Parses a duration that may be as long as months. "1M" is one month of 30.44 days.
-pub fn parse_period(text: &str) -> Result<Seconds, String> {
+pub fn parse_duration_with_months(text: &str) -> Result<Seconds, String> {
     let hint = "a duration such as \"90s\", \"5m\" or \"24h\"";
     let length = humantime::parse_duration(text).map_err(|_| format!("must be {hint}"))?;
     if length.subsec_nanos() == 0 {

@@ -15,16 +15,16 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::locked::Locked;
-use super::provider::Reach;
-use super::task::Task;
+use super::provider::EndpointAvailability;
+use super::task::AbortOnDropTask;
 use super::{LabError, http};
 
-/// A running carrier; dropping it closes it.
+/// The demo's running shipping carrier. Dropping it stops its server.
 #[derive(Debug)]
-pub struct Carrier {
+pub struct ShippingCarrier {
     url: String,
     desk: CarrierControl,
-    _server: Task,
+    _server: AbortOnDropTask,
 }
 
 /// A handle with which incidents and tests control a running carrier. Cheap to clone.
@@ -33,7 +33,7 @@ pub struct CarrierControl(Arc<Locked<CarrierState>>);
 
 #[derive(Debug, Default)]
 struct CarrierState {
-    reach: Reach,
+    reach: EndpointAvailability,
     parcels: BTreeMap<String, Parcel>,
     asked: usize,
 }
@@ -45,14 +45,14 @@ pub struct Parcel {
     pub order: String,
 }
 
-impl Carrier {
+impl ShippingCarrier {
     /// Listens on a free loopback port.
     pub async fn start() -> Result<Self, LabError> {
         let desk = CarrierControl::default();
         let router = Router::new()
-            .route("/v1/shipments", post(ship))
+            .route("/v1/shipments", post(handle_shipment_request))
             .with_state(desk.clone());
-        let (url, server) = http::serve(router).await?;
+        let (url, server) = http::serve_on_loopback(router).await?;
         Ok(Self {
             url,
             desk,
@@ -65,21 +65,21 @@ impl Carrier {
         self.url.clone()
     }
 
-    /// The handle for scripts and tests.
-    pub fn desk(&self) -> CarrierControl {
+    /// Returns the handle with which the demo's incidents and tests control the shipping carrier.
+    pub fn test_control_handle(&self) -> CarrierControl {
         self.desk.clone()
     }
 }
 
 impl CarrierControl {
-    /// Sets whether the carrier responds to later requests.
-    pub fn set_reach(&self, reach: Reach) {
-        self.0.with(|state| state.reach = reach);
+    /// Sets whether the shipping carrier responds to later requests.
+    pub fn set_availability(&self, reach: EndpointAvailability) {
+        self.0.with_lock(|state| state.reach = reach);
     }
 
     /// Returns the parcels of an order. More than one means that the order was shipped twice.
-    pub fn parcels(&self, order: &str) -> Vec<Parcel> {
-        self.0.with(|state| {
+    pub fn parcels_of_order(&self, order: &str) -> Vec<Parcel> {
+        self.0.with_lock(|state| {
             state
                 .parcels
                 .values()
@@ -90,20 +90,20 @@ impl CarrierControl {
     }
 
     /// Counts the shipment requests, including those that were not served.
-    pub fn asked(&self) -> usize {
-        self.0.with(|state| state.asked)
+    pub fn shipment_request_count(&self) -> usize {
+        self.0.with_lock(|state| state.asked)
     }
 }
 
 #[derive(Debug, Deserialize)]
-struct ShipBody {
+struct ShipmentRequestBody {
     order_id: String,
 }
 
-async fn ship(
+async fn handle_shipment_request(
     State(desk): State<CarrierControl>,
     headers: HeaderMap,
-    Json(body): Json<ShipBody>,
+    Json(body): Json<ShipmentRequestBody>,
 ) -> Response {
     let Some(key) = headers
         .get("idempotency-key")
@@ -115,22 +115,22 @@ async fn ship(
         )
             .into_response();
     };
-    let reach = desk.0.with(|state| {
+    let reach = desk.0.with_lock(|state| {
         state.asked += 1;
         state.reach
     });
     match reach {
-        Reach::Up => {}
-        Reach::Unavailable => {
+        EndpointAvailability::Up => {}
+        EndpointAvailability::Unavailable => {
             return (
                 StatusCode::SERVICE_UNAVAILABLE,
                 Json(json!({"error": "closed"})),
             )
                 .into_response();
         }
-        Reach::NoResponse => std::future::pending::<()>().await,
+        EndpointAvailability::NoResponse => std::future::pending::<()>().await,
     }
-    let (code, parcel) = desk.0.with(|state| {
+    let (code, parcel) = desk.0.with_lock(|state| {
         if let Some(parcel) = state.parcels.get(key) {
             return (StatusCode::OK, parcel.clone());
         }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::names::Purchase;
-use super::service::ServiceBehaviour;
-use super::system::SKU;
+use super::service::ServiceFlawSet;
+use super::system::DEMO_PRODUCT_SKU;
 use super::{LabError, http};
 
 /// How long a client waits for an answer.
@@ -21,12 +21,12 @@ pub(super) enum ClientResponse {
         code: u16,
         retry_after: Option<Duration>,
     },
-    /// The request got no response, because the connection failed or timed out.
+    /// The client's request got no response, because the connection failed or timed out.
     Nothing,
 }
 
 impl ClientResponse {
-    pub(super) fn code(self) -> Option<u16> {
+    pub(super) fn http_status(self) -> Option<u16> {
         match self {
             Self::Answer { code, .. } => Some(code),
             Self::Nothing => None,
@@ -34,26 +34,26 @@ impl ClientResponse {
     }
 }
 
-/// Clients that know every pod's address. Cheap to clone.
+/// The demo's simulated clients of the payment service, which know every pod's address. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(super) struct Clients {
+pub(super) struct SimulatedClients {
     http: reqwest::Client,
     pods: Vec<String>,
-    conduct: ServiceBehaviour,
+    conduct: ServiceFlawSet,
 }
 
-impl Clients {
-    pub(super) fn new(pods: Vec<String>, conduct: ServiceBehaviour) -> Result<Self, LabError> {
+impl SimulatedClients {
+    pub(super) fn new(pods: Vec<String>, conduct: ServiceFlawSet) -> Result<Self, LabError> {
         Ok(Self {
-            http: http::client("checkout/3.1")?,
+            http: http::loopback_http_client("checkout/3.1")?,
             pods,
             conduct,
         })
     }
 
     /// Sends one payment request to one pod.
-    pub(super) async fn pay(&self, pod: usize, purchase: &Purchase) -> ClientResponse {
-        let Some(url) = self.url(pod) else {
+    pub(super) async fn send_payment(&self, pod: usize, purchase: &Purchase) -> ClientResponse {
+        let Some(url) = self.pod_url(pod) else {
             return ClientResponse::Nothing;
         };
         let request = self
@@ -66,12 +66,12 @@ impl Clients {
                 "order_id": purchase.order, "amount": purchase.amount,
                 "currency": purchase.currency, "customer_id": purchase.customer,
             }));
-        client_response(request).await
+        send_client_request(request).await
     }
 
     /// Starts a checkout, or repeats the request for it. The idempotency key is the checkout's id.
-    pub(super) async fn check_out(&self, pod: usize, purchase: &Purchase) -> ClientResponse {
-        let Some(url) = self.url(pod) else {
+    pub(super) async fn send_checkout(&self, pod: usize, purchase: &Purchase) -> ClientResponse {
+        let Some(url) = self.pod_url(pod) else {
             return ClientResponse::Nothing;
         };
         let request = self
@@ -80,23 +80,23 @@ impl Clients {
             .header("x-scope", &purchase.scope)
             .timeout(RESPONSE_TIMEOUT)
             .json(&json!({
-                "order_id": purchase.order, "sku": SKU, "quantity": 1, "amount": purchase.amount,
+                "order_id": purchase.order, "sku": DEMO_PRODUCT_SKU, "quantity": 1, "amount": purchase.amount,
                 "currency": purchase.currency, "customer_id": purchase.customer,
             }));
-        client_response(request).await
+        send_client_request(request).await
     }
 
     /// Returns the idempotency key for attempt `nth`, counted from 0. `made` is the original key.
-    pub(super) fn key(&self, made: &str, nth: usize) -> String {
-        self.conduct.client_key(made, nth)
+    pub(super) fn key_for_attempt(&self, made: &str, nth: usize) -> String {
+        self.conduct.client_key_for_attempt(made, nth)
     }
 
-    fn url(&self, pod: usize) -> Option<&String> {
+    fn pod_url(&self, pod: usize) -> Option<&String> {
         self.pods.get(pod % self.pods.len().max(1))
     }
 }
 
-async fn client_response(request: reqwest::RequestBuilder) -> ClientResponse {
+async fn send_client_request(request: reqwest::RequestBuilder) -> ClientResponse {
     match request.send().await {
         Ok(answer) => {
             let seconds = answer
@@ -115,10 +115,10 @@ async fn client_response(request: reqwest::RequestBuilder) -> ClientResponse {
     }
 }
 
-impl Clients {
-    /// Sends the payment to each pod in turn, until the response is final or `tries` are used up. A
-    /// client without flaws uses the same key each time.
-    pub(super) async fn insist(
+impl SimulatedClients {
+    /// Sends the payment to each pod in turn, until the response is final or `tries` are used up. A correct client uses
+    /// the same idempotency key each time.
+    pub(super) async fn pay_with_retries(
         &self,
         first_pod: usize,
         purchase: &Purchase,
@@ -126,9 +126,9 @@ impl Clients {
     ) -> ClientResponse {
         let mut client_response = ClientResponse::Nothing;
         for attempt in 0..tries {
-            let key = self.key(&purchase.key, attempt);
+            let key = self.key_for_attempt(&purchase.key, attempt);
             client_response = self
-                .pay(
+                .send_payment(
                     first_pod + attempt,
                     &Purchase {
                         key,

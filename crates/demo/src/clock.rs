@@ -18,6 +18,6 @@ pub fn now() -> DateTime<Utc> {
     clippy::disallowed_methods,
     reason = "deadlines for the programs that the demo starts"
 )]
-pub fn instant() -> Instant {
+pub fn monotonic_now() -> Instant {
     Instant::now()
 }

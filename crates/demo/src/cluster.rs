@@ -32,19 +32,19 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 
 pub use bundled::is_bundled;
-pub use database::{LabDatabase, Login};
+pub use database::{DatabaseLogin, TemporaryDatabase};
 pub use error::ClusterError;
-pub use find::SystemPrograms;
-pub use options::{ClusterOptions, ServerSource, StatementLog, SynchronousCommit};
+pub use find::PostgresBinarySearch;
+pub use options::{ClusterOptions, PostgresServerSource, StatementLogging, SynchronousCommit};
 
-use running::Running;
+use running::RunningCluster;
 
-/// A server for temporary databases.
+/// A PostgreSQL server on which temporary databases are created.
 #[derive(Debug)]
 pub struct Cluster {
-    source: ServerSource,
+    source: PostgresServerSource,
     maintenance: PgConnectOptions,
-    running: Option<Running>,
+    running: Option<RunningCluster>,
 }
 
 impl Cluster {
@@ -54,24 +54,24 @@ impl Cluster {
     /// [`ClusterError::NoServer`] if PostgreSQL is not found. Its message is meant for the user.
     pub async fn start(options: ClusterOptions) -> Result<Self, ClusterError> {
         if let Some(url) = &options.server_url {
-            return Self::on_server(options::parse_server_url(url)?).await;
+            return Self::use_existing_server(options::parse_server_url(url)?).await;
         }
-        let (source, running) = Running::start(options).await?;
+        let (source, running) = RunningCluster::start(options).await?;
         Ok(Self {
             source,
-            maintenance: running.maintenance(),
+            maintenance: running.admin_connect_options(),
             running: Some(running),
         })
     }
 
-    async fn on_server(maintenance: PgConnectOptions) -> Result<Self, ClusterError> {
+    async fn use_existing_server(maintenance: PgConnectOptions) -> Result<Self, ClusterError> {
         let mut connection = maintenance.connect().await?;
         let version: String = sqlx::query_scalar("SELECT current_setting('server_version')")
             .fetch_one(&mut connection)
             .await?;
         connection.close().await?;
         Ok(Self {
-            source: ServerSource::Server {
+            source: PostgresServerSource::Server {
                 version: options::first_word(&version),
             },
             maintenance,
@@ -79,8 +79,8 @@ impl Cluster {
         })
     }
 
-    /// Where the server comes from; prints as "PostgreSQL 15.18 (system)".
-    pub fn source(&self) -> &ServerSource {
+    /// Returns where the PostgreSQL server comes from. It prints as, for example, "PostgreSQL 15.18 (system)".
+    pub fn server_source(&self) -> &PostgresServerSource {
         &self.source
     }
 
@@ -90,10 +90,10 @@ impl Cluster {
         self.maintenance.clone()
     }
 
-    /// Creates an empty database with this process's marker. `purpose` only goes into the
+    /// Creates an empty database with a marker that shows that this process owns it. `purpose` only goes into the
     /// database's comment.
-    pub async fn create_database(&self, purpose: &str) -> Result<LabDatabase, ClusterError> {
-        LabDatabase::create(&self.maintenance, purpose, None).await
+    pub async fn create_database(&self, purpose: &str) -> Result<TemporaryDatabase, ClusterError> {
+        TemporaryDatabase::create(&self.maintenance, purpose, None).await
     }
 
     /// Copies `template`, which must have no open connections, and marks the copy. Logins and
@@ -103,15 +103,17 @@ impl Cluster {
     /// Returns the server's error, for instance if the template has an open connection.
     pub async fn copy_database(
         &self,
-        template: &LabDatabase,
+        template: &TemporaryDatabase,
         purpose: &str,
-    ) -> Result<LabDatabase, ClusterError> {
-        LabDatabase::create(&self.maintenance, purpose, Some(template)).await
+    ) -> Result<TemporaryDatabase, ClusterError> {
+        TemporaryDatabase::create(&self.maintenance, purpose, Some(template)).await
     }
 
     /// The loopback port and the password of the superuser, for clients that cannot use the socket.
-    pub fn loopback(&self) -> Option<(u16, String)> {
-        self.running.as_ref().map(Running::loopback)
+    pub fn tcp_port_and_password(&self) -> Option<(u16, String)> {
+        self.running
+            .as_ref()
+            .map(RunningCluster::tcp_port_and_password)
     }
 
     /// Returns the cluster's directory, if this process started the server.
@@ -121,15 +123,15 @@ impl Cluster {
             .map(|running| running.directory().to_owned())
     }
 
-    /// The file the server writes to; with [`StatementLog::All`] every top-level statement, each line
-    /// `TIME pid=… user=… db=… app=… LOG:  …`.
-    pub fn statement_log(&self) -> Result<PathBuf, ClusterError> {
-        Ok(self.ours()?.log())
+    /// Returns the path of the server's log file. With [`StatementLogging::All`] it has every top-level statement, each on
+    /// a line of the form `TIME pid=… user=… db=… app=… LOG:  …`.
+    pub fn statement_log_path(&self) -> Result<PathBuf, ClusterError> {
+        Ok(self.server_started_by_us()?.log_path())
     }
 
     /// Kills the server with SIGKILL. Connections are cut and uncommitted work is lost.
-    pub fn kill9(&self) -> Result<(), ClusterError> {
-        self.ours()?.server().kill9();
+    pub fn kill_with_sigkill(&self) -> Result<(), ClusterError> {
+        self.server_started_by_us()?.server().kill_with_sigkill();
         Ok(())
     }
 
@@ -138,29 +140,32 @@ impl Cluster {
     /// # Errors
     /// [`ClusterError::DidNotStart`] with the end of its log.
     pub async fn restart(&self) -> Result<(), ClusterError> {
-        self.ours()?.restart().await
+        self.server_started_by_us()?.restart().await
     }
 
     /// Freezes the server and all its backends with SIGSTOP. Connections stay open but get no
     /// response.
-    pub async fn pause(&self) -> Result<(), ClusterError> {
-        self.ours()?.pause().await
+    pub async fn freeze_server(&self) -> Result<(), ClusterError> {
+        self.server_started_by_us()?.freeze_server().await
     }
 
-    /// Ends [`Cluster::pause`].
-    pub fn resume(&self) -> Result<(), ClusterError> {
-        self.ours()?.server().thaw();
+    /// Unfreezes the server after [`Cluster::freeze_server`].
+    pub fn unfreeze_server(&self) -> Result<(), ClusterError> {
+        self.server_started_by_us()?.server().unfreeze();
         Ok(())
     }
 
     /// Simulates this process being killed: closes the supervisor's pipe without stopping anything,
     /// and waits for the supervisor to clean up.
-    pub fn abandon(mut self) -> Result<(), ClusterError> {
-        self.running.take().ok_or(ClusterError::NotOurs)?.abandon();
+    pub fn simulate_parent_process_crash(mut self) -> Result<(), ClusterError> {
+        self.running
+            .take()
+            .ok_or(ClusterError::NotOurs)?
+            .simulate_parent_process_crash();
         Ok(())
     }
 
-    fn ours(&self) -> Result<&Running, ClusterError> {
+    fn server_started_by_us(&self) -> Result<&RunningCluster, ClusterError> {
         self.running.as_ref().ok_or(ClusterError::NotOurs)
     }
 }

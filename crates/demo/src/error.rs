@@ -5,7 +5,7 @@ use super::cluster::ClusterError;
 /// A part of the demo is missing or has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
-    /// The temporary server is unavailable, or does not belong to the demo.
+    /// The temporary PostgreSQL server is unavailable, or does not belong to the demo.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// The demo's database returned an error.
@@ -17,7 +17,7 @@ pub enum LabError {
     /// A listener or a runtime could not be created.
     #[error("the demo cannot listen on a loopback port: {0}")]
     Listen(#[from] std::io::Error),
-    /// A step of an incident did not have its expected result.
+    /// While a demo incident was being set up, one of its steps did not have the expected result.
     #[error("the demo could not set up the incident: {0}")]
     Story(String),
     /// There is no incident of that name.

@@ -6,10 +6,10 @@ use axum::Router;
 use tokio::net::TcpListener;
 
 use super::LabError;
-use super::task::Task;
+use super::task::AbortOnDropTask;
 
-/// A client that talks to loopback directly, whatever proxy the environment names.
-pub(super) fn client(name: &str) -> Result<reqwest::Client, LabError> {
+/// Builds an HTTP client that connects to loopback directly, and ignores any proxy that the environment names.
+pub(super) fn loopback_http_client(name: &str) -> Result<reqwest::Client, LabError> {
     // Needed by every client of this build, even for plain HTTP; a second installation is refused, harmlessly.
     rustls::crypto::ring::default_provider()
         .install_default()
@@ -23,10 +23,12 @@ pub(super) fn client(name: &str) -> Result<reqwest::Client, LabError> {
 }
 
 /// Serves on a free loopback port for as long as the task lives. Returns the base URL, without a slash at the end.
-pub(super) async fn serve(router: Router) -> Result<(String, Task), LabError> {
+pub(super) async fn serve_on_loopback(
+    router: Router,
+) -> Result<(String, AbortOnDropTask), LabError> {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
     let url = format!("http://{}", listener.local_addr()?);
-    let server = Task::spawn(async move {
+    let server = AbortOnDropTask::spawn(async move {
         axum::serve(listener, router).await.ok();
     });
     Ok((url, server))

@@ -25,14 +25,14 @@ mod timeout_as_failed;
 use futures_util::future::BoxFuture;
 
 use super::LabError;
-use super::service::{Flaw, Recoverer};
-use super::system::System;
+use super::service::{Flaw, RecoveryWorkerMode};
+use super::system::OptionalDemoFeature;
 
-pub use ending::{Ended, Ending};
-pub(super) use stage::Stage;
+pub use ending::{IncidentResolvedCondition, ResolutionCheckResult};
+pub(super) use stage::IncidentHarness;
 
-/// All incidents. The first is the default.
-pub const ALL: &[&Incident] = &[
+/// All incidents that the demo can simulate. The first is the default.
+pub const ALL_INCIDENTS: &[&Incident] = &[
     &oom_kill::INCIDENT,
     &slow_provider::INCIDENT,
     &cron_deletes_keys::INCIDENT,
@@ -52,43 +52,45 @@ pub const ALL: &[&Incident] = &[
 
 #[derive(Debug)]
 pub struct Incident {
-    /// The `NAME` in `unstuck demo NAME`.
+    /// The incident's name, as it is given in `unstuck demo NAME`.
     pub name: &'static str,
     pub sentence: &'static str,
-    /// What must be seen on the console.
+    /// What the console must show during this incident.
     pub must_see: &'static [&'static str],
     pub should_do: &'static [&'static str],
     pub must_not: &'static [&'static str],
     /// The conditions that hold once the incident has been handled correctly.
-    pub ends_well: &'static [Ending],
-    pub(super) setting: Setting,
-    /// Stages the incident, and returns once its symptoms are visible.
-    pub(super) tell: for<'a> fn(&'a Stage) -> BoxFuture<'a, Result<Story, LabError>>,
+    pub ends_well: &'static [IncidentResolvedCondition],
+    pub(super) setting: IncidentServiceConfig,
+    /// The function that sets the incident up. It returns once the symptoms are visible.
+    pub(super) tell: for<'a> fn(
+        &'a IncidentHarness,
+    ) -> BoxFuture<'a, Result<SimulatedIncidentRecords, LabError>>,
 }
 
 /// The configuration of the demo for one incident.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Setting {
-    /// Whether the service recovers by itself.
-    pub(super) recoverer: Recoverer,
-    /// What the service, its jobs and its clients do wrong.
+pub(super) struct IncidentServiceConfig {
+    /// Whether the payment service recovers stuck payments by itself.
+    pub(super) recoverer: RecoveryWorkerMode,
+    /// The deliberate bugs of the payment service, its background jobs and its clients.
     pub(super) flaws: &'static [Flaw],
-    /// The optional systems that run in addition to payments.
-    pub(super) systems: &'static [System],
+    /// The optional subsystems that run in addition to payments, such as webhooks and checkouts.
+    pub(super) systems: &'static [OptionalDemoFeature],
 }
 
-impl Setting {
-    /// A service without flaws and without optional systems.
-    pub(super) const SOUND: Self = Self {
-        recoverer: Recoverer::On,
+impl IncidentServiceConfig {
+    /// The configuration of a payment service without deliberate bugs and without optional subsystems.
+    pub(super) const CORRECT_SERVICE: Self = Self {
+        recoverer: RecoveryWorkerMode::On,
         flaws: &[],
         systems: &[],
     };
 }
 
-/// The incidents as a table: their names and sentences.
-pub fn markdown() -> String {
-    let rows = ALL
+/// Formats the incidents as a Markdown table of their names and descriptions.
+pub fn incidents_markdown_table() -> String {
+    let rows = ALL_INCIDENTS
         .iter()
         .map(|incident| format!("| `demo {}` | {} |\n", incident.name, incident.sentence));
     format!(
@@ -101,27 +103,28 @@ pub fn markdown() -> String {
 ///
 /// # Errors
 /// [`LabError::NoSuchIncident`], which lists the valid names.
-pub fn find(name: &str) -> Result<&'static Incident, LabError> {
-    ALL.iter()
+pub fn find_incident_by_name(name: &str) -> Result<&'static Incident, LabError> {
+    ALL_INCIDENTS
+        .iter()
         .copied()
         .find(|incident| incident.name == name)
         .ok_or_else(|| {
-            let names: Vec<&str> = ALL.iter().map(|incident| incident.name).collect();
+            let names: Vec<&str> = ALL_INCIDENTS.iter().map(|incident| incident.name).collect();
             LabError::NoSuchIncident(name.to_owned(), names.join(", "))
         })
 }
 
-/// The records that an incident produced. Tests compare them with what the console shows.
+/// The payment records that a simulated incident produced. Tests compare them with what the console shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Story {
+pub struct SimulatedIncidentRecords {
     /// The affected records, oldest first. In most incidents they are stuck.
-    pub records: Vec<StuckRecord>,
+    pub records: Vec<IncidentAffectedPayment>,
 }
 
-/// An affected record and its actual outcome at the provider.
+/// A payment record that a simulated incident affected, and its actual outcome at the provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StuckRecord {
-    /// Scope of the key.
+pub struct IncidentAffectedPayment {
+    /// The scope of the idempotency key.
     pub scope: String,
     pub key: String,
     pub order: String,
@@ -129,12 +132,12 @@ pub struct StuckRecord {
     pub amount: i64,
     pub currency: &'static str,
     /// The actual outcome at the provider.
-    pub truth: Truth,
+    pub truth: ActualChargeOutcome,
 }
 
 /// The actual outcome of a payment at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Truth {
+pub enum ActualChargeOutcome {
     /// One charge succeeded. Mark the payment as paid if the database does not show it.
     Charged,
     /// Two charges succeeded, and one has to be refunded.
@@ -153,13 +156,13 @@ mod tests {
 
     #[test]
     fn incidents_are_found_by_name_and_say_what_must_not_be_done() {
-        assert_eq!(find("oom-kill").unwrap().name, "oom-kill");
-        let error = find("flood").unwrap_err().to_string();
+        assert_eq!(find_incident_by_name("oom-kill").unwrap().name, "oom-kill");
+        let error = find_incident_by_name("flood").unwrap_err().to_string();
         assert!(
             error.contains("oom-kill") && error.contains("slow-provider"),
             "{error}"
         );
-        for incident in ALL {
+        for incident in ALL_INCIDENTS {
             let lists = [incident.must_see, incident.should_do, incident.must_not];
             assert!(
                 lists.iter().all(|list| !list.is_empty()) && !incident.ends_well.is_empty(),

@@ -5,7 +5,7 @@
 //! afterwards. It must not depend on the console's screens, actions or configuration. It never
 //! reads `UNSTUCK_DATABASE_URL`, and it is the only crate that may contain DELETE statements.
 //!
-//! Start with [`world::World::start`]. Most tests need only [`cluster`].
+//! Start with [`world::DemoEnvironment::start`]. Most tests need only [`cluster`].
 
 pub mod carrier;
 mod client;

@@ -12,7 +12,7 @@ impl<T> Locked<T> {
 
     /// Runs `work` while holding the lock. A poisoned lock is ignored, so after a panic the next
     /// caller sees the value as it was left.
-    pub(crate) fn with<R>(&self, work: impl FnOnce(&mut T) -> R) -> R {
+    pub(crate) fn with_lock<R>(&self, work: impl FnOnce(&mut T) -> R) -> R {
         work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

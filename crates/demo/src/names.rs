@@ -14,7 +14,7 @@ pub struct Purchase {
     pub currency: &'static str,
 }
 
-/// A shop: its scope and its currency.
+/// A shop of the demo, which determines a purchase's idempotency scope and currency.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shop {
     Europe,
@@ -25,7 +25,7 @@ pub(super) enum Shop {
 }
 
 impl Shop {
-    fn scope(self) -> &'static str {
+    fn idempotency_scope(self) -> &'static str {
         match self {
             Self::Europe => "shop-eu",
             Self::Japan => "shop-jp",
@@ -43,7 +43,7 @@ impl Shop {
     }
 
     /// Generates a realistic order total in minor units.
-    fn amount(self, rng: &mut Rng) -> i64 {
+    fn random_amount(self, rng: &mut Rng) -> i64 {
         match self {
             Self::Europe | Self::Partner => rng.i64(19..250) * 100 - 5,
             Self::Japan => rng.i64(12..260) * 100,
@@ -53,67 +53,78 @@ impl Shop {
 }
 
 /// The first order numbers of an incident and of the background traffic. They are far apart.
-const STORY_ORDERS: u64 = 88_213;
-const TRAFFIC_ORDERS: u64 = 91_000;
+const FIRST_INCIDENT_ORDER_NUMBER: u64 = 88_213;
+const FIRST_TRAFFIC_ORDER_NUMBER: u64 = 91_000;
 
-/// The nth purchase of the incident. Neighbouring seeds share no order.
-pub(super) fn story(seed: u64, nth: u64, shop: Shop) -> Purchase {
-    purchase(
+/// Generates the nth purchase of a simulated incident. Consecutive seeds produce no common order number.
+pub(super) fn generate_incident_purchase(seed: u64, nth: u64, shop: Shop) -> Purchase {
+    generate_purchase(
         seed,
-        STORY_ORDERS + nth * 4 + seed.wrapping_add(1) % 4,
+        FIRST_INCIDENT_ORDER_NUMBER + nth * 4 + seed.wrapping_add(1) % 4,
         shop,
     )
 }
 
 /// Returns the nth purchase of the background traffic, and a random generator for its client's
 /// behaviour.
-pub(super) fn traffic(seed: u64, nth: u64) -> (Purchase, Rng) {
-    let order = TRAFFIC_ORDERS + nth;
-    let mut rng = dice(seed, order ^ 0x7aff);
+pub(super) fn generate_traffic_purchase(seed: u64, nth: u64) -> (Purchase, Rng) {
+    let order = FIRST_TRAFFIC_ORDER_NUMBER + nth;
+    let mut rng = seeded_rng(seed, order ^ 0x7aff);
     let shop = match rng.u8(0..100) {
         0..76 => Shop::Europe,
         76..90 => Shop::Japan,
         _ => Shop::Partner,
     };
-    (purchase(seed, order, shop), rng)
+    (generate_purchase(seed, order, shop), rng)
 }
 
-fn purchase(seed: u64, order: u64, shop: Shop) -> Purchase {
-    let mut rng = dice(seed, order);
+fn generate_purchase(seed: u64, order: u64, shop: Shop) -> Purchase {
+    let mut rng = seeded_rng(seed, order);
     Purchase {
-        scope: shop.scope().to_owned(),
-        key: key(&mut rng),
+        scope: shop.idempotency_scope().to_owned(),
+        key: random_idempotency_key(&mut rng),
         order: format!("ord_{order}"),
-        customer: format!("cus_{}", word(&mut rng, 6).to_ascii_lowercase()),
-        amount: shop.amount(&mut rng),
+        customer: format!(
+            "cus_{}",
+            random_readable_code(&mut rng, 6).to_ascii_lowercase()
+        ),
+        amount: shop.random_amount(&mut rng),
         currency: shop.currency(),
     }
 }
 
-fn dice(seed: u64, salt: u64) -> Rng {
+fn seeded_rng(seed: u64, salt: u64) -> Rng {
     Rng::with_seed(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(salt))
 }
 
 /// Generates a key such as `7Q4K-91DM-X2PZ`. It avoids letters that look like digits, so that it
 /// can be read out on the phone.
-fn key(rng: &mut Rng) -> String {
-    [word(rng, 4), word(rng, 4), word(rng, 4)].join("-")
+fn random_idempotency_key(rng: &mut Rng) -> String {
+    [
+        random_readable_code(rng, 4),
+        random_readable_code(rng, 4),
+        random_readable_code(rng, 4),
+    ]
+    .join("-")
 }
 
 /// Derives the nth replacement for `key`, for a client that makes a new key for every attempt.
-pub(super) fn another_key(key: &str, nth: usize) -> String {
+pub(super) fn derive_replacement_key(key: &str, nth: usize) -> String {
     let salt = key.bytes().fold(0_u64, |sum, byte| {
         sum.wrapping_mul(31).wrapping_add(u64::from(byte))
     });
-    self::key(&mut dice(salt, u64::try_from(nth).unwrap_or(u64::MAX)))
+    self::random_idempotency_key(&mut seeded_rng(
+        salt,
+        u64::try_from(nth).unwrap_or(u64::MAX),
+    ))
 }
 
-fn word(rng: &mut Rng, letters: usize) -> String {
-    const ALPHABET: [char; 30] = [
+fn random_readable_code(rng: &mut Rng, letters: usize) -> String {
+    const UNAMBIGUOUS_CHARS: [char; 30] = [
         '2', '3', '4', '5', '6', '7', '8', '9', 'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'J', 'K',
         'M', 'N', 'P', 'Q', 'R', 'S', 'T', 'V', 'W', 'X', 'Y', 'Z',
     ];
-    std::iter::repeat_with(|| rng.choice(ALPHABET).unwrap_or('X'))
+    std::iter::repeat_with(|| rng.choice(UNAMBIGUOUS_CHARS).unwrap_or('X'))
         .take(letters)
         .collect()
 }

@@ -3,19 +3,19 @@
 //! The console and the service's recoverer share it. The database has its own limits, which no
 //! client can loosen, so the demo shortens those too.
 
-use payments::policy::{Policy, ProviderTerms, RulePolicy};
+use payments::policy::{Policy, ProviderGuarantees, RuleParameters};
 use payments::time::Seconds;
 
-/// The limits that the demo passes to `unstuck.set_limit`, in seconds. The gap is slightly shorter
-/// than the policy's, because look-ups vary in duration.
-pub(super) const DATABASE_LIMITS: [(&str, i64); 3] = [
+/// The time limits that the demo passes to `unstuck.set_limit`, in seconds. The required gap between two provider
+/// look-ups that find no charge is slightly shorter than the policy's, because look-ups vary in duration.
+pub(super) const DATABASE_TIME_LIMITS: [(&str, i64); 3] = [
     ("absence_gap_s", 4),
     ("absence_gap_max_s", 600),
     ("settle_s", 2),
 ];
 
-/// The demo's policy.
-pub fn policy() -> Policy {
+/// Returns the demo's recovery policy, which uses seconds where production uses minutes.
+pub fn demo_recovery_policy() -> Policy {
     Policy {
         stuck_after: Seconds(5),
         evidence_freshness: Seconds(120),
@@ -23,7 +23,7 @@ pub fn policy() -> Policy {
         not_found_gap_max: Seconds(600),
         skew: Seconds(1),
         hold_max: Seconds(120),
-        rules: RulePolicy {
+        rules: RuleParameters {
             retention_s: Some(86_400),
             retry_window_s: Some(600),
             provider_timeout_s: Some(2),
@@ -35,9 +35,10 @@ pub fn policy() -> Policy {
     }
 }
 
-/// The guarantees of the demo's provider, as its adapter file declares them.
-pub fn terms() -> ProviderTerms {
-    ProviderTerms {
+/// Returns the guarantees of the demo's provider, such as how long it keeps idempotency keys, as its adapter file
+/// declares them.
+pub fn demo_provider_guarantees() -> ProviderGuarantees {
+    ProviderGuarantees {
         key_retention: Some(Seconds(86_400)),
         settle: Seconds(2),
         escalate_after: None,

@@ -27,57 +27,66 @@ mod response_mode;
 use std::sync::Arc;
 
 use super::locked::Locked;
-use super::task::Task;
+use super::task::AbortOnDropTask;
 use super::{LabError, clock, http, sign};
 
-pub use access::Access;
+pub use access::AccessLogEntry;
 pub use charge::{Charge, ChargeStatus};
-pub use features::{Keys, Lookup, ProviderFeatures, Settles};
-pub use notice::{Delivery, Notice, Sequence};
-pub use response_mode::{Answer, ChargeScript, Reach, ResponseMode};
+pub use features::{ChargeLookupSupport, IdempotencySupport, ProviderFeatures, SettlementSchedule};
+pub use notice::{WebhookDeliveryAttempt, WebhookDeliveryMode, WebhookSendOrder};
+pub use response_mode::{
+    ChargeResponseDelivery, DefaultProviderBehaviour, EndpointAvailability, MockChargeBehaviour,
+};
 
 /// Returns the `lab-signature` header for a webhook body that was signed `seconds_ago`.
-pub fn signature(seconds_ago: i64, body: &[u8]) -> String {
-    sign::sign(sign::SECRET, clock::now().timestamp() - seconds_ago, body)
+pub fn webhook_signature(seconds_ago: i64, body: &[u8]) -> String {
+    sign::webhook_signature_header(
+        sign::WEBHOOK_SECRET,
+        clock::now().timestamp() - seconds_ago,
+        body,
+    )
 }
 
-/// The state that handlers, incidents and tests share. The operations on each part are in the file
-/// that defines its type.
+/// The state of the demo's provider, which its request handlers, incidents and tests share. The operations on each
+/// field are in the file that defines the field's type.
 #[derive(Debug)]
-struct Shared {
+struct SharedProviderState {
     habits: ProviderFeatures,
     client: reqwest::Client,
     ledger: Locked<ledger::Ledger>,
-    moods: Locked<response_mode::ResponseSettings>,
-    holds: hold::Holds,
-    access: Locked<Vec<Access>>,
-    notices: Locked<notice::Notices>,
-    reports: Locked<report::Reports>,
+    moods: Locked<response_mode::ProviderBehaviourSettings>,
+    holds: hold::OrdersWithBlockedCharges,
+    access: Locked<Vec<AccessLogEntry>>,
+    notices: Locked<notice::WebhookState>,
+    reports: Locked<report::SettlementState>,
 }
 
-/// A running provider; dropping it closes it.
+/// The demo's running payment provider. Dropping it stops its server.
 #[derive(Debug)]
-pub struct LabProvider {
+pub struct DemoPaymentProvider {
     url: String,
     desk: ProviderControl,
-    _server: Task,
+    _server: AbortOnDropTask,
 }
 
 /// A handle with which incidents and tests control a running provider. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct ProviderControl(Arc<Shared>);
+pub struct ProviderControl(Arc<SharedProviderState>);
 
-impl LabProvider {
+impl DemoPaymentProvider {
     /// Listens on a free loopback port. The same `seed` gives the same charge ids.
     pub async fn start(seed: u64) -> Result<Self, LabError> {
-        Self::start_as(ProviderFeatures::default(), seed).await
+        Self::start_with_features(ProviderFeatures::default(), seed).await
     }
 
     /// Starts a provider with the given features.
-    pub async fn start_as(habits: ProviderFeatures, seed: u64) -> Result<Self, LabError> {
-        let desk = ProviderControl(Arc::new(Shared {
+    pub async fn start_with_features(
+        habits: ProviderFeatures,
+        seed: u64,
+    ) -> Result<Self, LabError> {
+        let desk = ProviderControl(Arc::new(SharedProviderState {
             habits,
-            client: http::client("labpay-webhooks/1.0")?,
+            client: http::loopback_http_client("labpay-webhooks/1.0")?,
             ledger: Locked::new(ledger::Ledger::new(seed)),
             moods: Locked::default(),
             holds: Locked::default(),
@@ -85,7 +94,7 @@ impl LabProvider {
             notices: Locked::default(),
             reports: Locked::default(),
         }));
-        let (url, server) = http::serve(api::router(desk.clone())).await?;
+        let (url, server) = http::serve_on_loopback(api::router(desk.clone())).await?;
         Ok(Self {
             url,
             desk,
@@ -98,8 +107,8 @@ impl LabProvider {
         self.url.clone()
     }
 
-    /// The handle for scripts and tests.
-    pub fn desk(&self) -> ProviderControl {
+    /// Returns the handle with which incidents and tests control the provider.
+    pub fn test_control_handle(&self) -> ProviderControl {
         self.desk.clone()
     }
 }

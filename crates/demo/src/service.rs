@@ -29,39 +29,39 @@ use std::sync::Arc;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{ConnectOptions, Connection};
 
-use super::cluster::LabDatabase;
-use super::task::Task;
+use super::cluster::TemporaryDatabase;
+use super::task::AbortOnDropTask;
 use super::{LabError, sql};
-use options::Setup;
+use options::ServiceWorkerConfig;
 use payments::ids::RecordId;
-use recoverer::Worker;
+use recoverer::RecoveryWorker;
 
-pub use flaw::{Flaw, ServiceBehaviour};
-pub use job::{JobReport, Jobs};
+pub use flaw::{Flaw, ServiceFlawSet};
+pub use job::{BackgroundJobRunner, JobRunSummary};
 pub use meeting::RaceBarriers;
-pub use options::{Job, PROVIDER, Recoverer, ServiceOptions};
+pub use options::{BackgroundJob, DEMO_PROVIDER_NAME, RecoveryWorkerMode, ServiceOptions};
 pub use pod::Pod;
-pub use recoverer::Recovered;
-pub use stall::{StallPoint, Stalls};
+pub use recoverer::RecoveryAttemptResult;
+pub use stall::{HangInjector, InjectedHangPoint};
 
-/// What the recoverer's login may do in the service's tables.
-const RECOVERER_RIGHTS: [&str; 3] = [
+/// The privileges that the recovery worker's database login gets on the service's tables.
+const RECOVERY_WORKER_GRANTS_SQL: [&str; 3] = [
     "GRANT SELECT ON idempotency_keys, payments, payment_attempts, provider_calls, api_requests, sweep_turns",
     "GRANT UPDATE ON idempotency_keys, payments, payment_attempts, provider_calls, sweep_turns",
     "GRANT INSERT ON payment_attempts, provider_calls, payment_transitions, outbox, service_events, sweep_turns",
 ];
 
 #[derive(Debug)]
-pub struct Service {
+pub struct DemoPaymentService {
     pods: Vec<Pod>,
-    recoverer: Worker,
-    recovering: Vec<Task>,
-    jobs: Jobs,
-    _running: Vec<Task>,
-    stalls: Stalls,
+    recoverer: RecoveryWorker,
+    recovering: Vec<AbortOnDropTask>,
+    jobs: BackgroundJobRunner,
+    _running: Vec<AbortOnDropTask>,
+    stalls: HangInjector,
 }
 
-impl Service {
+impl DemoPaymentService {
     /// Creates the tables and indexes of the reference schema. Only the correct service gets the
     /// unique index that refuses a second succeeded payment for an order.
     ///
@@ -69,23 +69,25 @@ impl Service {
     /// Returns the server's error, for instance if the tables already exist.
     pub async fn create_schema(
         database: &PgConnectOptions,
-        conduct: ServiceBehaviour,
+        conduct: ServiceFlawSet,
     ) -> Result<(), LabError> {
         let mut connection = database.connect().await?;
-        schema::create(&mut connection, conduct).await?;
+        schema::create_tables_and_indexes(&mut connection, conduct).await?;
         Ok(connection.close().await?)
     }
 
     /// Creates the recoverer's login, with the role `unstuck_recoverer` and the privileges that it
     /// needs on the service's tables. Schema `unstuck` must be installed.
-    pub async fn recoverer_login(database: &mut LabDatabase) -> Result<PgConnectOptions, LabError> {
+    pub async fn create_recovery_worker_login(
+        database: &mut TemporaryDatabase,
+    ) -> Result<PgConnectOptions, LabError> {
         let login = database
             .create_login("recoverer", &["unstuck_recoverer"])
             .await?;
         let mut connection = database.admin_options().connect().await?;
-        let role = sql::ident(&login.name);
-        let rights = RECOVERER_RIGHTS.map(|right| format!("{right} TO {role};"));
-        sql::run(&mut connection, &rights.concat()).await?;
+        let role = sql::quote_identifier(&login.name);
+        let rights = RECOVERY_WORKER_GRANTS_SQL.map(|right| format!("{right} TO {role};"));
+        sql::execute_script(&mut connection, &rights.concat()).await?;
         connection.close().await?;
         Ok(database.login_options(&login))
     }
@@ -97,8 +99,8 @@ impl Service {
         options: &ServiceOptions,
     ) -> Result<Self, LabError> {
         let stalls = options.stalls.clone();
-        let options = Arc::new(options.clone().disable_unsupported_recoverer());
-        let setup = Setup {
+        let options = Arc::new(options.clone().disable_recovery_if_unsupported());
+        let setup = ServiceWorkerConfig {
             database: database.clone(),
             provider: provider.to_owned(),
             options,
@@ -108,11 +110,11 @@ impl Service {
             // Boxed: it is large, and part of every caller's future.
             pods.push(Box::pin(Pod::start(format!("pod-{letter}"), setup.clone())).await?);
         }
-        let recoverer = Box::pin(Worker::start(&setup)).await?;
-        let recovering = recoverer.tasks();
-        let jobs = Jobs::new(
+        let recoverer = Box::pin(RecoveryWorker::start(&setup)).await?;
+        let recovering = recoverer.spawn_tasks();
+        let jobs = BackgroundJobRunner::new(
             setup
-                .worker("payment-jobs", PgPoolOptions::new().max_connections(8))
+                .connect_worker("payment-jobs", PgPoolOptions::new().max_connections(8))
                 .await?,
         );
         let running = jobs.start();
@@ -127,7 +129,7 @@ impl Service {
     }
 
     /// Base URLs of the pods, in order of their names.
-    pub fn urls(&self) -> Vec<String> {
+    pub fn pod_urls(&self) -> Vec<String> {
         self.pods.iter().map(Pod::url).collect()
     }
 
@@ -135,7 +137,7 @@ impl Service {
     pub fn webhook_urls(&self) -> Vec<String> {
         self.pods
             .iter()
-            .map(|pod| format!("{}/webhooks/{PROVIDER}", pod.url()))
+            .map(|pod| format!("{}/webhooks/{DEMO_PROVIDER_NAME}", pod.url()))
             .collect()
     }
 
@@ -153,40 +155,47 @@ impl Service {
     }
 
     /// Starts a killed pod again at its old address.
-    pub async fn revive_pod(&mut self, nth: usize) -> Result<(), LabError> {
+    pub async fn restart_pod(&mut self, nth: usize) -> Result<(), LabError> {
         match self.pods.get_mut(nth) {
-            Some(pod) => pod.run().await,
+            Some(pod) => pod.start_or_restart().await,
             None => Ok(()),
         }
     }
 
-    /// Kills the recoverer without a shutdown. Its leases stay in place until they expire.
-    pub fn kill_recoverer(&mut self) {
+    /// Kills the recovery worker without a shutdown. Its leases stay in place until they expire.
+    pub fn kill_recovery_worker(&mut self) {
         self.recovering.clear();
     }
 
-    /// Restarts the recoverer with empty in-memory state.
-    pub fn revive_recoverer(&mut self) {
-        self.recovering = self.recoverer.tasks();
+    /// Restarts the recovery worker with empty in-memory state.
+    pub fn restart_recovery_worker(&mut self) {
+        self.recovering = self.recoverer.spawn_tasks();
     }
 
-    /// Runs the recoverer on one record now, even if its periodic pass is turned off.
-    pub async fn recover(&self, id: &RecordId) -> Result<Recovered, LabError> {
+    /// Runs the recovery worker on one idempotency record now, even if its periodic pass is turned off.
+    pub async fn recover_idempotency_record(
+        &self,
+        id: &RecordId,
+    ) -> Result<RecoveryAttemptResult, LabError> {
         Ok(self.recoverer.recover(id).await?)
     }
 
     /// Returns the handle that makes pods, jobs and the recoverer hang at chosen points.
-    pub fn stalls(&self) -> Stalls {
+    pub fn hang_injection_handle(&self) -> HangInjector {
         self.stalls.clone()
     }
 
     /// Returns the handle that runs single passes of the background jobs.
-    pub fn jobs(&self) -> Jobs {
+    pub fn background_jobs(&self) -> BackgroundJobRunner {
         self.jobs.clone()
     }
 
     /// Records a service event. `kind` is `deploy`, `sweeper`, `recoverer` or `config`.
-    pub async fn event(&self, kind: &str, what: &str, who: &str) -> Result<(), LabError> {
-        Ok(self.jobs.records().event(kind, what, who, None).await?)
+    pub async fn log_event(&self, kind: &str, what: &str, who: &str) -> Result<(), LabError> {
+        Ok(self
+            .jobs
+            .record_repository()
+            .event(kind, what, who, None)
+            .await?)
     }
 }

@@ -6,24 +6,29 @@
 
 use sqlx::{AssertSqlSafe, Executor, PgConnection};
 
-/// Runs a script of ours (schema, installation) or a statement built with [`ident`] and [`literal`].
+/// Runs one of this project's own SQL scripts, such as the schema or the installation, or a statement built with
+/// [`quote_identifier`] and [`quote_literal`].
 #[expect(
     clippy::disallowed_methods,
     reason = "the demo runs its own scripts on its own databases"
 )]
-pub async fn run(connection: &mut PgConnection, script: &str) -> Result<(), sqlx::Error> {
+pub async fn execute_script(
+    connection: &mut PgConnection,
+    script: &str,
+) -> Result<(), sqlx::Error> {
     connection
         .execute(sqlx::raw_sql(AssertSqlSafe(script.to_owned())))
         .await
         .map(drop)
 }
 
-pub fn ident(name: &str) -> String {
+pub fn quote_identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// A quoted text literal (`standard_conforming_strings` is on everywhere since 9.1).
-pub fn literal(text: &str) -> String {
+/// Quotes text as an SQL string literal. This relies on `standard_conforming_strings`, which is on everywhere since
+/// PostgreSQL 9.1.
+pub fn quote_literal(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''").replace('\0', ""))
 }
 
@@ -33,7 +38,7 @@ mod tests {
 
     #[test]
     fn quotes_are_doubled() {
-        assert_eq!(ident(r#"a"b"#), r#""a""b""#);
-        assert_eq!(literal("it's"), "'it''s'");
+        assert_eq!(quote_identifier(r#"a"b"#), r#""a""b""#);
+        assert_eq!(quote_literal("it's"), "'it''s'");
     }
 }

@@ -4,19 +4,20 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 
 use super::LabError;
-use super::carrier::{Carrier, CarrierControl};
-use super::provider::{ProviderFeatures, Settles};
-use super::service::{Job, ServiceOptions};
+use super::carrier::{CarrierControl, ShippingCarrier};
+use super::provider::{ProviderFeatures, SettlementSchedule};
+use super::service::{BackgroundJob, ServiceOptions};
 
 /// The only product in the demo's warehouse.
-pub(super) const SKU: &str = "tea";
-const STOCK: i32 = 1_000_000;
+pub(super) const DEMO_PRODUCT_SKU: &str = "tea";
+const INITIAL_STOCK: i32 = 1_000_000;
 /// The interval at which the demo's provider closes a settlement report.
-const SETTLES: std::time::Duration = std::time::Duration::from_secs(20);
+const SETTLEMENT_INTERVAL: std::time::Duration = std::time::Duration::from_secs(20);
 
-/// An optional part of the demo. Each uses the real database and real HTTP requests.
+/// An optional subsystem of the demo, such as webhooks or checkouts. Each uses the real database and real HTTP
+/// requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum System {
+pub enum OptionalDemoFeature {
     /// The provider sends signed webhooks, and an inbox applies each event once.
     Webhooks,
     /// Checkout sagas that reserve, capture and ship. Part of the background traffic uses them.
@@ -25,66 +26,78 @@ pub enum System {
     Settlement,
 }
 
-impl System {
-    pub const ALL: [System; 3] = [System::Webhooks, System::Checkouts, System::Settlement];
+impl OptionalDemoFeature {
+    pub const ALL: [OptionalDemoFeature; 3] = [
+        OptionalDemoFeature::Webhooks,
+        OptionalDemoFeature::Checkouts,
+        OptionalDemoFeature::Settlement,
+    ];
 
-    /// The job that does its work.
-    fn job(self) -> Job {
+    /// Returns the background job that does the work of this optional demo feature.
+    fn background_job(self) -> BackgroundJob {
         match self {
-            Self::Webhooks => Job::Inbox,
-            Self::Checkouts => Job::Checkout,
-            Self::Settlement => Job::Reconcile,
+            Self::Webhooks => BackgroundJob::Inbox,
+            Self::Checkouts => BackgroundJob::Checkout,
+            Self::Settlement => BackgroundJob::Reconcile,
         }
     }
 }
 
-/// The enabled systems and the external services that they need. Dropping it stops those services.
+/// The enabled optional features of the demo, and the external services that they need. Dropping it stops those
+/// services.
 #[derive(Debug)]
-pub(super) struct OptionalSystems {
-    systems: Vec<System>,
-    carrier: Option<Carrier>,
+pub(super) struct EnabledDemoFeatures {
+    systems: Vec<OptionalDemoFeature>,
+    carrier: Option<ShippingCarrier>,
 }
 
-impl OptionalSystems {
+impl EnabledDemoFeatures {
     pub(super) async fn start(
         database: &PgConnectOptions,
-        systems: Vec<System>,
+        systems: Vec<OptionalDemoFeature>,
     ) -> Result<Self, LabError> {
         let mut carrier = None;
-        if systems.contains(&System::Checkouts) {
-            carrier = Some(Carrier::start().await?);
+        if systems.contains(&OptionalDemoFeature::Checkouts) {
+            carrier = Some(ShippingCarrier::start().await?);
             let mut connection = database.connect().await?;
             let stock = sqlx::query("INSERT INTO stock (sku, free) VALUES ($1, $2)");
-            stock.bind(SKU).bind(STOCK).execute(&mut connection).await?;
+            stock
+                .bind(DEMO_PRODUCT_SKU)
+                .bind(INITIAL_STOCK)
+                .execute(&mut connection)
+                .await?;
             connection.close().await?;
         }
         Ok(Self { systems, carrier })
     }
 
-    pub(super) fn has(&self, system: System) -> bool {
+    pub(super) fn is_enabled(&self, system: OptionalDemoFeature) -> bool {
         self.systems.contains(&system)
     }
 
-    /// Adjusts the provider's features to what the enabled systems need.
-    pub(super) fn habits(&self, kind: ProviderFeatures) -> ProviderFeatures {
-        let settles = if self.has(System::Settlement) {
-            Settles::Every(SETTLES)
+    /// Adjusts the provider's features to what the demo's enabled subsystems, such as settlement, need.
+    pub(super) fn adjust_provider_features(&self, kind: ProviderFeatures) -> ProviderFeatures {
+        let settles = if self.is_enabled(OptionalDemoFeature::Settlement) {
+            SettlementSchedule::Every(SETTLEMENT_INTERVAL)
         } else {
             kind.settles
         };
         ProviderFeatures { settles, ..kind }
     }
 
-    /// Adds the enabled systems' jobs and the carrier's URL to the service's options.
-    pub(super) fn served_by(&self, mut options: ServiceOptions) -> ServiceOptions {
+    /// Adds the background jobs of the demo's enabled subsystems, and the shipping carrier's URL, to the service's
+    /// options.
+    pub(super) fn extend_service_options(&self, mut options: ServiceOptions) -> ServiceOptions {
         options
             .jobs
-            .extend(self.systems.iter().map(|system| system.job()));
-        options.carrier = self.carrier.as_ref().map(Carrier::url);
+            .extend(self.systems.iter().map(|system| system.background_job()));
+        options.carrier = self.carrier.as_ref().map(ShippingCarrier::url);
         options
     }
 
-    pub(super) fn carrier(&self) -> Option<CarrierControl> {
-        self.carrier.as_ref().map(Carrier::desk)
+    pub(super) fn shipping_carrier_control(&self) -> Option<CarrierControl> {
+        self.carrier
+            .as_ref()
+            .map(ShippingCarrier::test_control_handle)
     }
 }

@@ -4,21 +4,21 @@ use tokio::task::JoinHandle;
 
 /// A task that is aborted at its current await when this handle is dropped.
 #[derive(Debug)]
-pub(super) struct Task(JoinHandle<()>);
+pub(super) struct AbortOnDropTask(JoinHandle<()>);
 
-impl Task {
+impl AbortOnDropTask {
     pub(super) fn spawn(work: impl Future<Output = ()> + Send + 'static) -> Self {
         Self(tokio::spawn(work))
     }
 
     /// Aborts the task and waits for it to end.
-    pub(super) async fn end(mut self) {
+    pub(super) async fn abort_and_wait(mut self) {
         self.0.abort();
         (&mut self.0).await.ok();
     }
 }
 
-impl Drop for Task {
+impl Drop for AbortOnDropTask {
     fn drop(&mut self) {
         self.0.abort();
     }

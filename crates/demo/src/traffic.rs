@@ -8,49 +8,50 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use super::client::Clients;
+use super::client::SimulatedClients;
 use super::names;
-use super::provider::{ChargeScript, ProviderControl};
-use super::task::Task;
+use super::provider::{MockChargeBehaviour, ProviderControl};
+use super::task::AbortOnDropTask;
 
-/// The attempts of each client. They outlast a lease, so that no background payment stays stuck.
-const TRIES: usize = 30;
+/// The maximum number of attempts of each client. Together they outlast a lease, so that no background payment stays
+/// stuck.
+const MAX_CLIENT_ATTEMPTS: usize = 30;
 
 /// The rate of background traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficRate {
     Off,
-    /// This many purchases a second.
+    /// The background traffic makes this many purchases a second.
     PerSecond(u32),
 }
 
 /// Whether some of the clients check out a basket instead of paying an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Baskets {
+pub(super) enum CheckoutTraffic {
     None,
     Some,
 }
 
 /// If checkouts are enabled, one in this many clients uses them.
-const BASKET_EVERY: u64 = 6;
+const CHECKOUT_EVERY_NTH_CLIENT: u64 = 6;
 
-/// Running traffic; dropping it stops it.
+/// The demo's running background traffic. Dropping it stops the traffic.
 #[derive(Debug)]
-pub(super) struct Traffic {
-    _task: Option<Task>,
+pub(super) struct BackgroundTraffic {
+    _task: Option<AbortOnDropTask>,
 }
 
-impl Traffic {
+impl BackgroundTraffic {
     pub(super) fn start(
-        clients: Clients,
+        clients: SimulatedClients,
         provider: ProviderControl,
         seed: u64,
         rate: TrafficRate,
-        baskets: Baskets,
+        baskets: CheckoutTraffic,
     ) -> Self {
         let task = match rate {
             TrafficRate::Off | TrafficRate::PerSecond(0) => None,
-            TrafficRate::PerSecond(rate) => Some(Task::spawn(flow(
+            TrafficRate::PerSecond(rate) => Some(AbortOnDropTask::spawn(generate_traffic(
                 clients,
                 provider,
                 seed,
@@ -62,12 +63,12 @@ impl Traffic {
     }
 }
 
-async fn flow(
-    clients: Clients,
+async fn generate_traffic(
+    clients: SimulatedClients,
     provider: ProviderControl,
     seed: u64,
     every: Duration,
-    baskets: Baskets,
+    baskets: CheckoutTraffic,
 ) {
     // Owned by this task: aborting it aborts every client.
     let mut running = JoinSet::new();
@@ -77,46 +78,66 @@ async fn flow(
         ticks.tick().await;
         while running.try_join_next().is_some() {}
         match baskets {
-            Baskets::Some if nth % BASKET_EVERY == 0 => {
-                let (clients, (purchase, _)) = (clients.clone(), names::traffic(seed, nth));
+            CheckoutTraffic::Some if nth % CHECKOUT_EVERY_NTH_CLIENT == 0 => {
+                let (clients, (purchase, _)) =
+                    (clients.clone(), names::generate_traffic_purchase(seed, nth));
                 running.spawn(async move {
-                    clients.check_out(0, &purchase).await;
+                    clients.send_checkout(0, &purchase).await;
                 });
             }
-            Baskets::None | Baskets::Some => {
-                running.spawn(one(clients.clone(), provider.clone(), seed, nth));
+            CheckoutTraffic::None | CheckoutTraffic::Some => {
+                running.spawn(simulate_client(
+                    clients.clone(),
+                    provider.clone(),
+                    seed,
+                    nth,
+                ));
             }
         }
     }
 }
 
-async fn one(clients: Clients, provider: ProviderControl, seed: u64, nth: u64) {
-    let (purchase, mut dice) = names::traffic(seed, nth);
+async fn simulate_client(
+    clients: SimulatedClients,
+    provider: ProviderControl,
+    seed: u64,
+    nth: u64,
+) {
+    let (purchase, mut dice) = names::generate_traffic_purchase(seed, nth);
     let pod = dice.usize(0..16);
     match dice.u8(0..100) {
         0..6 => {
-            provider.script_charge(&purchase.order, ChargeScript::declined("card_declined"));
-            clients.insist(pod, &purchase, TRIES).await;
+            provider.set_mock_charge_behaviour(
+                &purchase.order,
+                MockChargeBehaviour::declined("card_declined"),
+            );
+            clients
+                .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
+                .await;
         }
         6..14 => {
             tokio::join!(
-                clients.insist(pod, &purchase, TRIES),
-                clients.insist(pod + 1, &purchase, TRIES)
+                clients.pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS),
+                clients.pay_with_retries(pod + 1, &purchase, MAX_CLIENT_ATTEMPTS)
             );
         }
         14..22 => {
-            clients.insist(pod, &purchase, TRIES).await;
+            clients
+                .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
+                .await;
             tokio::time::sleep(Duration::from_millis(dice.u64(200..1500))).await;
-            clients.pay(pod + 1, &purchase).await;
+            clients.send_payment(pod + 1, &purchase).await;
         }
         22..100 => {
-            clients.insist(pod, &purchase, TRIES).await;
+            clients
+                .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
+                .await;
             if purchase.scope == "partner-fit" && dice.u8(0..4) == 0 {
                 let changed = names::Purchase {
                     amount: purchase.amount + 1000,
                     ..purchase
                 };
-                clients.pay(pod, &changed).await;
+                clients.send_payment(pod, &changed).await;
             }
         }
         _ => {}

@@ -22,105 +22,115 @@ use futures_util::future::BoxFuture;
 use sqlx::{ConnectOptions, Connection};
 
 use super::LabError;
-use super::cluster::{Cluster, LabDatabase};
-use super::service::{Service, ServiceBehaviour};
+use super::cluster::{Cluster, TemporaryDatabase};
+use super::service::{DemoPaymentService, ServiceFlawSet};
 
 pub use client_response::ClientResponse;
-pub use test_run::TestRun;
+pub use test_run::ScenarioFixture;
 
-/// Every row, in the table's order.
-pub const ALL: &[&Row] = &[
-    &no_key::ROW,
-    &twenty_at_once::ROW,
-    &other_payload::ROW,
-    &slow_provider::ROW,
-    &deleted_record::ROW,
-    &two_pods::ROW,
-    &killed_pod::ROW,
+/// Every row of the table that compares the naive service with the correct one, in order.
+pub const ALL_SCENARIOS: &[&ComparisonScenario] = &[
+    &no_key::SCENARIO,
+    &twenty_at_once::SCENARIO,
+    &other_payload::SCENARIO,
+    &slow_provider::SCENARIO,
+    &deleted_record::SCENARIO,
+    &two_pods::SCENARIO,
+    &killed_pod::SCENARIO,
 ];
 
-/// The timeout of every wait in a script. It is long enough for a slow machine.
-const LIMIT: Duration = Duration::from_mins(2);
+/// The timeout of every wait in a comparison scenario. It is long enough for a slow machine.
+const SCENARIO_WAIT_TIMEOUT: Duration = Duration::from_mins(2);
 
-/// One row of the table.
+/// One scenario, which is a row of the table that compares the naive service with the correct one.
 #[derive(Debug)]
-pub struct Row {
-    /// The name in the table.
+pub struct ComparisonScenario {
+    /// The scenario's name in the table that compares the naive service with the correct one.
     pub name: &'static str,
     /// What the clients do, in a sentence.
     pub what: &'static str,
     /// How long a pod waits for the provider.
     pub provider_timeout: Duration,
-    /// The naive column; `None` where the table has none.
-    pub naive: Option<Side>,
-    pub correct: Option<Side>,
+    /// The expected results for the naive service, or `None` if this scenario is not run against it.
+    pub naive: Option<ScenarioExpectation>,
+    pub correct: Option<ScenarioExpectation>,
     /// Sends the clients' requests and returns the observed results.
-    pub script: for<'a> fn(&'a mut TestRun) -> BoxFuture<'a, Result<Observations, LabError>>,
+    pub script: for<'a> fn(
+        &'a mut ScenarioFixture,
+    ) -> BoxFuture<'a, Result<ScenarioObservations, LabError>>,
 }
 
-impl Row {
-    /// Returns this row's cell in the given column.
-    pub fn side(&self, which: Which) -> Option<&Side> {
+impl ComparisonScenario {
+    /// Returns the expected results of this scenario for the naive or the correct service.
+    pub fn expected_results_for_service(
+        &self,
+        which: NaiveOrCorrectService,
+    ) -> Option<&ScenarioExpectation> {
         match which {
-            Which::Naive => self.naive.as_ref(),
-            Which::Correct => self.correct.as_ref(),
+            NaiveOrCorrectService::Naive => self.naive.as_ref(),
+            NaiveOrCorrectService::Correct => self.correct.as_ref(),
         }
     }
 }
 
-/// One cell of the table.
+/// One cell of the comparison table: a service's flaws, and the results that are expected from it.
 #[derive(Debug)]
-pub struct Side {
-    /// The service it is run against.
-    pub conduct: ServiceBehaviour,
-    /// The expected results, in the format of [`Observations`].
+pub struct ScenarioExpectation {
+    /// The deliberate bugs of the service that the scenario is run against.
+    pub conduct: ServiceFlawSet,
+    /// The expected results, in the format of [`ScenarioObservations`].
     pub expected: &'static [&'static str],
 }
 
-/// A column of the table.
+/// The service that a scenario runs against, which is a column of the comparison table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Which {
-    /// The service most teams write first.
+pub enum NaiveOrCorrectService {
+    /// The payment service with the flawed idempotency handling that most teams write first.
     Naive,
     /// The service without flaws.
     Correct,
 }
 
-/// The result of a script: answers, rows and charges, each in a few words.
+/// What a comparison scenario observed: the responses, database rows and charges, each described in a few words.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Observations(pub Vec<String>);
+pub struct ScenarioObservations(pub Vec<String>);
 
-/// The result of running one cell.
+/// The result of running one scenario against one service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ended {
-    /// The table has no such cell.
+pub enum ScenarioResult {
+    /// The comparison table has no cell for this scenario and this service.
     NotInTable,
-    AsExpected(Observations),
-    Differs(Observations),
-    /// The script could not be run to its end.
+    AsExpected(ScenarioObservations),
+    Differs(ScenarioObservations),
+    /// The scenario could not be run to its end.
     NotRun(String),
 }
 
-/// Two databases on one temporary server, on which all rows run.
+/// The two databases, on one temporary server, on which all comparison scenarios run.
 #[derive(Debug)]
-pub struct TestServer {
+pub struct ComparisonDatabases {
     /// The database that has the unique index on succeeded payments.
-    correct: LabDatabase,
-    flawed: LabDatabase,
+    correct: TemporaryDatabase,
+    flawed: TemporaryDatabase,
     runs: AtomicU32,
 }
 
-impl TestServer {
-    /// Makes the databases.
-    pub async fn open(cluster: &Cluster) -> Result<Self, LabError> {
+impl ComparisonDatabases {
+    /// Creates the two databases, one for the correct service and one for the naive service.
+    pub async fn create_databases(cluster: &Cluster) -> Result<Self, LabError> {
         let correct = cluster
             .create_database("lab verify, the correct service")
             .await?;
         let flawed = cluster
             .create_database("lab verify, the naive service")
             .await?;
-        Service::create_schema(&correct.admin_options(), ServiceBehaviour::CORRECT).await?;
-        Service::create_schema(&flawed.admin_options(), ServiceBehaviour::NAIVE).await?;
+        DemoPaymentService::create_schema(&correct.admin_options(), ServiceFlawSet::CORRECT)
+            .await?;
+        DemoPaymentService::create_schema(
+            &flawed.admin_options(),
+            ServiceFlawSet::NAIVE_IDEMPOTENCY,
+        )
+        .await?;
         Ok(Self {
             correct,
             flawed,
@@ -128,35 +138,43 @@ impl TestServer {
         })
     }
 
-    pub async fn run(&self, row: &Row, which: Which) -> Ended {
-        let Some(side) = row.side(which) else {
-            return Ended::NotInTable;
+    pub async fn run_scenario(
+        &self,
+        row: &ComparisonScenario,
+        which: NaiveOrCorrectService,
+    ) -> ScenarioResult {
+        let Some(side) = row.expected_results_for_service(which) else {
+            return ScenarioResult::NotInTable;
         };
-        match self.see(row, side.conduct).await {
-            Ok(seen) if seen.0.iter().eq(side.expected) => Ended::AsExpected(seen),
-            Ok(seen) => Ended::Differs(seen),
-            Err(error) => Ended::NotRun(error.to_string()),
+        match self
+            .run_scenario_without_assertions(row, side.conduct)
+            .await
+        {
+            Ok(seen) if seen.0.iter().eq(side.expected) => ScenarioResult::AsExpected(seen),
+            Ok(seen) => ScenarioResult::Differs(seen),
+            Err(error) => ScenarioResult::NotRun(error.to_string()),
         }
     }
 
-    /// Runs a row's script against a service with the given flaws, without checking the results.
-    pub async fn see(
+    /// Runs a scenario against a service with the given flaws, without checking the results.
+    pub async fn run_scenario_without_assertions(
         &self,
-        row: &Row,
-        conduct: ServiceBehaviour,
-    ) -> Result<Observations, LabError> {
-        let database = if conduct == ServiceBehaviour::CORRECT {
+        row: &ComparisonScenario,
+        conduct: ServiceFlawSet,
+    ) -> Result<ScenarioObservations, LabError> {
+        let database = if conduct == ServiceFlawSet::CORRECT {
             &self.correct
         } else {
             &self.flawed
         };
         let run = self.runs.fetch_add(1, Ordering::Relaxed);
-        let mut stand = TestRun::open(&database.admin_options(), row, conduct, run).await?;
+        let mut stand =
+            ScenarioFixture::start_service(&database.admin_options(), row, conduct, run).await?;
         (row.script)(&mut stand).await
     }
 
-    /// Whether the server still answers.
-    pub async fn reach(&self) -> Result<(), LabError> {
+    /// Checks that the PostgreSQL server still accepts connections.
+    pub async fn check_connection(&self) -> Result<(), LabError> {
         Ok(self
             .correct
             .admin_options()
@@ -167,7 +185,7 @@ impl TestServer {
     }
 
     /// Removes the databases.
-    pub async fn close(self) -> Result<(), LabError> {
+    pub async fn remove_databases(self) -> Result<(), LabError> {
         self.correct.remove().await?;
         Ok(self.flawed.remove().await?)
     }

@@ -1,6 +1,6 @@
 //! Starts a whole demo in one call: server, database, provider, service, traffic and an incident.
 //!
-//! `unstuck demo` and the end-to-end tests use it. [`World::shutdown`] or dropping it removes
+//! `unstuck demo` and the end-to-end tests use it. [`DemoEnvironment::shutdown`] or dropping it removes
 //! everything.
 
 mod join;
@@ -15,104 +15,124 @@ use sqlx::{ConnectOptions, Connection};
 use tokio::sync::{Mutex, watch};
 
 use super::carrier::CarrierControl;
-use super::client::Clients;
-use super::cluster::{Cluster, LabDatabase, ServerSource};
+use super::client::SimulatedClients;
+use super::cluster::{Cluster, PostgresServerSource, TemporaryDatabase};
 use super::incident::Incident;
-use super::incident::{Ended, Ending, Setting, Stage, Story};
-use super::provider::{Keys, LabProvider, ProviderControl};
-use super::service::{Service, ServiceBehaviour, ServiceOptions};
-use super::system::{OptionalSystems, System};
-use super::task::Task;
-use super::traffic::{Baskets, Traffic};
+use super::incident::{
+    IncidentHarness, IncidentResolvedCondition, IncidentServiceConfig, ResolutionCheckResult,
+    SimulatedIncidentRecords,
+};
+use super::provider::{DemoPaymentProvider, IdempotencySupport, ProviderControl};
+use super::service::{DemoPaymentService, ServiceFlawSet, ServiceOptions};
+use super::system::{EnabledDemoFeatures, OptionalDemoFeature};
+use super::task::AbortOnDropTask;
+use super::traffic::{BackgroundTraffic, CheckoutTraffic};
 use super::{LabError, policy, sql};
-use payments::policy::ProviderTerms;
+use payments::policy::ProviderGuarantees;
 
-use login::Role;
+use login::ConsoleDatabaseRole;
 
-pub use join::{JoinError, JoinInfo, SecondOperator};
-pub use login::ConsoleLogin;
-pub use options::{ENVIRONMENT, ENVIRONMENT_KIND, WorldOptions};
+pub use join::{ApproverConnectionDetails, ApproverInvitation, JoinDemoError};
+pub use login::ConsoleDatabaseLogin;
+pub use options::{DEMO_ENVIRONMENT_NAME, DemoEnvironmentOptions, ENVIRONMENT_KIND};
 
-/// The result of staging the incident, or `None` while that is in progress.
-type StagingResult = Option<Result<Story, Arc<LabError>>>;
+/// The result of setting up the simulated incident, or `None` while that is in progress.
+type IncidentSetUpResult = Option<Result<SimulatedIncidentRecords, Arc<LabError>>>;
 
 #[derive(Debug)]
-pub struct World {
+pub struct DemoEnvironment {
     // Fields are dropped in this order, so that each part stops before the parts that it uses.
-    telling: Task,
-    traffic: Traffic,
-    reported: watch::Receiver<StagingResult>,
-    stage: Stage,
-    surroundings: OptionalSystems,
-    provider: LabProvider,
-    login: ConsoleLogin,
-    approver: ConsoleLogin,
-    options: WorldOptions,
-    database: LabDatabase,
-    source: ServerSource,
+    telling: AbortOnDropTask,
+    traffic: BackgroundTraffic,
+    reported: watch::Receiver<IncidentSetUpResult>,
+    stage: IncidentHarness,
+    surroundings: EnabledDemoFeatures,
+    provider: DemoPaymentProvider,
+    login: ConsoleDatabaseLogin,
+    approver: ConsoleDatabaseLogin,
+    options: DemoEnvironmentOptions,
+    database: TemporaryDatabase,
+    source: PostgresServerSource,
     cluster: Option<Cluster>,
 }
 
-impl World {
+impl DemoEnvironment {
     /// Starts a temporary server and a demo on it.
     ///
     /// # Errors
     /// [`LabError::Cluster`] if no server is available. Its message is meant for the user.
-    pub async fn start(options: WorldOptions) -> Result<Self, LabError> {
+    pub async fn start(options: DemoEnvironmentOptions) -> Result<Self, LabError> {
         let cluster = Cluster::start(options.cluster.clone()).await?;
-        let mut world = Self::start_in(&cluster, options).await?;
+        let mut world = Self::start_on_cluster(&cluster, options).await?;
         if cluster.directory().is_some() {
-            world.database.skip_removal();
+            world.database.skip_removal_on_drop();
         }
         world.cluster = Some(cluster);
         Ok(world)
     }
 
     /// Starts a demo on a server that the caller owns.
-    pub async fn start_in(cluster: &Cluster, options: WorldOptions) -> Result<Self, LabError> {
+    pub async fn start_on_cluster(
+        cluster: &Cluster,
+        options: DemoEnvironmentOptions,
+    ) -> Result<Self, LabError> {
         let mut database = cluster.create_database("a world").await?;
         let owner = database.admin_options();
-        let behaves = service_options(&options);
-        Service::create_schema(&owner, behaves.conduct).await?;
-        install(&database).await?;
-        let login = ConsoleLogin::create(&mut database, cluster, Role::Operator).await?;
-        let approver = ConsoleLogin::create(&mut database, cluster, Role::Approver).await?;
-        let surroundings = OptionalSystems::start(&owner, systems(&options)).await?;
-        let provider =
-            LabProvider::start_as(surroundings.habits(options.provider), options.seed).await?;
-        let recoverer = Service::recoverer_login(&mut database).await?;
-        let asked = surroundings.served_by(ServiceOptions {
+        let behaves = build_service_options(&options);
+        DemoPaymentService::create_schema(&owner, behaves.conduct).await?;
+        install_unstuck_schema(&database).await?;
+        let login =
+            ConsoleDatabaseLogin::create(&mut database, cluster, ConsoleDatabaseRole::Operator)
+                .await?;
+        let approver =
+            ConsoleDatabaseLogin::create(&mut database, cluster, ConsoleDatabaseRole::Approver)
+                .await?;
+        let surroundings =
+            EnabledDemoFeatures::start(&owner, enabled_demo_features(&options)).await?;
+        let provider = DemoPaymentProvider::start_with_features(
+            surroundings.adjust_provider_features(options.provider),
+            options.seed,
+        )
+        .await?;
+        let recoverer = DemoPaymentService::create_recovery_worker_login(&mut database).await?;
+        let asked = surroundings.extend_service_options(ServiceOptions {
             recoverer_as: Some(recoverer),
             ..behaves
         });
-        let service = Service::start(&owner, &provider.url(), &asked).await?;
-        if surroundings.has(System::Webhooks) {
-            provider.desk().subscribe(service.webhook_urls());
+        let service = DemoPaymentService::start(&owner, &provider.url(), &asked).await?;
+        if surroundings.is_enabled(OptionalDemoFeature::Webhooks) {
+            provider
+                .test_control_handle()
+                .set_webhook_urls(service.webhook_urls());
         }
-        let clients = Clients::new(service.urls(), asked.conduct)?;
-        let baskets = if surroundings.has(System::Checkouts) {
-            Baskets::Some
+        let clients = SimulatedClients::new(service.pod_urls(), asked.conduct)?;
+        let baskets = if surroundings.is_enabled(OptionalDemoFeature::Checkouts) {
+            CheckoutTraffic::Some
         } else {
-            Baskets::None
+            CheckoutTraffic::None
         };
-        let traffic = Traffic::start(
+        let traffic = BackgroundTraffic::start(
             clients.clone(),
-            provider.desk(),
+            provider.test_control_handle(),
             options.seed,
             options.traffic,
             baskets,
         );
-        let stage = Stage {
+        let stage = IncidentHarness {
             seed: options.seed,
             service: Arc::new(Mutex::new(service)),
-            provider: provider.desk(),
-            carrier: surroundings.carrier(),
+            provider: provider.test_control_handle(),
+            carrier: surroundings.shipping_carrier_control(),
             clients,
             database: owner.application_name("unstuck-lab-story"),
         };
         let (tell, reported) = watch::channel(None);
-        let telling = Task::spawn(tell_incident(stage.clone(), options.clone(), tell));
-        let source = cluster.source().clone();
+        let telling = AbortOnDropTask::spawn(simulate_incident_after_delay(
+            stage.clone(),
+            options.clone(),
+            tell,
+        ));
+        let source = cluster.server_source().clone();
         Ok(Self {
             telling,
             traffic,
@@ -134,7 +154,7 @@ impl World {
     ///
     /// # Errors
     /// [`LabError::Story`] if the incident could not be staged.
-    pub async fn story(&self) -> Result<Story, LabError> {
+    pub async fn wait_until_incident_set_up(&self) -> Result<SimulatedIncidentRecords, LabError> {
         let mut reported = self.reported.clone();
         let ended = || LabError::Story("the demo stopped before it was ready".to_owned());
         let telling = reported
@@ -148,25 +168,25 @@ impl World {
         }
     }
 
-    /// Stages another incident in this demo. The service keeps the flaws that it was started with.
-    pub async fn stage_another_incident(
+    /// Simulates another incident in this demo. The payment service keeps the deliberate bugs that it was started with.
+    pub async fn simulate_another_incident(
         &self,
         incident: &Incident,
         seed: u64,
-    ) -> Result<Story, LabError> {
-        (incident.tell)(&Stage {
+    ) -> Result<SimulatedIncidentRecords, LabError> {
+        (incident.tell)(&IncidentHarness {
             seed,
             ..self.stage.clone()
         })
         .await
     }
 
-    pub fn service(&self) -> &Mutex<Service> {
+    pub fn service(&self) -> &Mutex<DemoPaymentService> {
         &self.stage.service
     }
 
-    /// Returns the incident's records if it has been staged, without waiting.
-    pub fn reported(&self) -> Option<Story> {
+    /// Returns the payment records of the simulated incident if it has been set up, without waiting.
+    pub fn incident_records_if_ready(&self) -> Option<SimulatedIncidentRecords> {
         match &*self.reported.borrow() {
             Some(Ok(story)) => Some(story.clone()),
             Some(Err(_)) | None => None,
@@ -175,9 +195,14 @@ impl World {
 
     /// Checks each condition that must hold once the incident is handled. The list is empty without
     /// an incident.
-    pub async fn endings(&self) -> Result<Vec<(Ending, Ended)>, LabError> {
-        let (story, provider) = (self.story().await?, self.provider());
-        let mut connection = self.admin_options().connect().await?;
+    pub async fn check_resolution_conditions(
+        &self,
+    ) -> Result<Vec<(IncidentResolvedCondition, ResolutionCheckResult)>, LabError> {
+        let (story, provider) = (
+            self.wait_until_incident_set_up().await?,
+            self.provider_control(),
+        );
+        let mut connection = self.admin_connect_options().connect().await?;
         let mut found = Vec::new();
         for ending in self
             .options
@@ -186,7 +211,7 @@ impl World {
         {
             found.push((
                 *ending,
-                ending.look(&story, &provider, &mut connection).await?,
+                ending.check(&story, &provider, &mut connection).await?,
             ));
         }
         connection.close().await?;
@@ -194,35 +219,35 @@ impl World {
     }
 
     /// The connection options of the operator's console. Its database user is only an operator.
-    pub fn console_options(&self) -> PgConnectOptions {
-        self.login.options()
+    pub fn operator_connect_options(&self) -> PgConnectOptions {
+        self.login.connect_options()
     }
 
     /// The operator's database URL, for a console in a separate process. It contains the password.
-    pub fn console_url(&self) -> String {
+    pub fn operator_database_url(&self) -> String {
         self.login.url()
     }
 
     /// The connection options of the approver's console. Its database user is only an approver.
-    pub fn approver_options(&self) -> PgConnectOptions {
-        self.approver.options()
+    pub fn approver_connect_options(&self) -> PgConnectOptions {
+        self.approver.connect_options()
     }
 
     /// The approver's database URL, for a console in a separate process. It contains the password.
-    pub fn approver_url(&self) -> String {
+    pub fn approver_database_url(&self) -> String {
         self.approver.url()
     }
 
     /// Writes the file through which a second console joins as the approver. `first` is the first
     /// operator's name.
-    pub fn invite_approver(&self, first: &str) -> Result<SecondOperator, LabError> {
-        let seat = JoinInfo {
-            database: SecretString::from(self.approver_url()),
+    pub fn invite_approver(&self, first: &str) -> Result<ApproverInvitation, LabError> {
+        let seat = ApproverConnectionDetails {
+            database: SecretString::from(self.approver_database_url()),
             provider: self.provider_url(),
             keys: self.options.provider.keys,
             first: first.to_owned(),
         };
-        SecondOperator::open(
+        ApproverInvitation::write_join_file(
             self.cluster
                 .as_ref()
                 .and_then(Cluster::directory)
@@ -232,36 +257,36 @@ impl World {
     }
 
     /// The connection options of the tables' owner, for tests that inspect the database directly.
-    pub fn admin_options(&self) -> PgConnectOptions {
+    pub fn admin_connect_options(&self) -> PgConnectOptions {
         self.database.admin_options()
     }
 
-    /// Where the provider listens.
+    /// Returns the base URL of the demo's payment provider.
     pub fn provider_url(&self) -> String {
         self.provider.url()
     }
 
-    /// The provider's handle for tests and scripts.
-    pub fn provider(&self) -> ProviderControl {
-        self.provider.desk()
+    /// Returns the handle with which tests and scripts control the demo's payment provider.
+    pub fn provider_control(&self) -> ProviderControl {
+        self.provider.test_control_handle()
     }
 
-    /// The carrier's handle, if checkouts are enabled.
-    pub fn carrier(&self) -> Option<CarrierControl> {
-        self.surroundings.carrier()
+    /// Returns the handle that controls the demo's shipping carrier, if checkouts are enabled.
+    pub fn carrier_control(&self) -> Option<CarrierControl> {
+        self.surroundings.shipping_carrier_control()
     }
 
     /// The options that the demo was started with, including its incident, seed and timeouts.
-    pub fn options(&self) -> &WorldOptions {
+    pub fn options(&self) -> &DemoEnvironmentOptions {
         &self.options
     }
 
-    /// Where the server comes from; prints as "PostgreSQL 15.18 (system)".
-    pub fn source(&self) -> &ServerSource {
+    /// Returns where the PostgreSQL server comes from. It prints as, for example, "PostgreSQL 15.18 (system)".
+    pub fn server_source(&self) -> &PostgresServerSource {
         &self.source
     }
 
-    /// The server, if this demo owns it.
+    /// Returns the PostgreSQL server, if this demo owns it.
     pub fn cluster(&self) -> Option<&Cluster> {
         self.cluster.as_ref()
     }
@@ -281,7 +306,7 @@ impl World {
             cluster,
             ..
         } = self;
-        telling.end().await;
+        telling.abort_and_wait().await;
         drop(traffic);
         drop(stage);
         drop(surroundings);
@@ -295,9 +320,13 @@ impl World {
     }
 }
 
-async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<StagingResult>) {
+async fn simulate_incident_after_delay(
+    stage: IncidentHarness,
+    options: DemoEnvironmentOptions,
+    tell: watch::Sender<IncidentSetUpResult>,
+) {
     let reported = match options.incident {
-        None => Ok(Story {
+        None => Ok(SimulatedIncidentRecords {
             records: Vec::new(),
         }),
         Some(incident) => {
@@ -311,25 +340,30 @@ async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<
     tell.send(Some(reported)).ok();
 }
 
-fn setting(options: &WorldOptions) -> Setting {
+fn service_config_for_incident(options: &DemoEnvironmentOptions) -> IncidentServiceConfig {
     options
         .incident
-        .map_or(Setting::SOUND, |incident| incident.setting)
+        .map_or(IncidentServiceConfig::CORRECT_SERVICE, |incident| {
+            incident.setting
+        })
 }
 
-/// Lists the systems that the incident needs or the options enable.
-fn systems(options: &WorldOptions) -> Vec<System> {
-    let asked = |system: &System| {
-        options.systems.contains(system) || setting(options).systems.contains(system)
+/// Lists the optional demo features, such as webhooks and checkouts, that the incident needs or the options enable.
+fn enabled_demo_features(options: &DemoEnvironmentOptions) -> Vec<OptionalDemoFeature> {
+    let asked = |system: &OptionalDemoFeature| {
+        options.systems.contains(system)
+            || service_config_for_incident(options)
+                .systems
+                .contains(system)
     };
-    System::ALL.into_iter().filter(asked).collect()
+    OptionalDemoFeature::ALL.into_iter().filter(asked).collect()
 }
 
-fn service_options(options: &WorldOptions) -> ServiceOptions {
+fn build_service_options(options: &DemoEnvironmentOptions) -> ServiceOptions {
     let defaults = ServiceOptions::default();
     let terms = match options.provider.keys {
-        Keys::Honoured => defaults.terms,
-        Keys::Ignored => ProviderTerms {
+        IdempotencySupport::Honoured => defaults.terms,
+        IdempotencySupport::Ignored => ProviderGuarantees {
             key_retention: None,
             ..defaults.terms
         },
@@ -339,25 +373,25 @@ fn service_options(options: &WorldOptions) -> ServiceOptions {
         terms,
         lease: options.lease,
         provider_timeout: options.provider_timeout,
-        recoverer: setting(options).recoverer,
-        conduct: ServiceBehaviour(setting(options).flaws),
+        recoverer: service_config_for_incident(options).recoverer,
+        conduct: ServiceFlawSet(service_config_for_incident(options).flaws),
         ..defaults
     }
 }
 
 /// Installs schema `unstuck` with its audit log, functions and roles, and sets the environment and
 /// the limits.
-async fn install(database: &LabDatabase) -> Result<(), LabError> {
+async fn install_unstuck_schema(database: &TemporaryDatabase) -> Result<(), LabError> {
     let mut connection = database.admin_options().connect().await?;
-    database.verify(&mut connection).await?;
-    let script = store::install::script_of(&mapping::built_in::schema());
-    sql::run(&mut connection, script.text()).await?;
+    database.verify_ownership_marker(&mut connection).await?;
+    let script = store::install::install_script_for_schema(&mapping::built_in::reference_schema());
+    sql::execute_script(&mut connection, script.text()).await?;
     sqlx::query("SELECT unstuck.set_environment($1, $2)")
-        .bind(ENVIRONMENT)
+        .bind(DEMO_ENVIRONMENT_NAME)
         .bind(ENVIRONMENT_KIND)
         .execute(&mut connection)
         .await?;
-    for (limit, seconds) in policy::DATABASE_LIMITS {
+    for (limit, seconds) in policy::DATABASE_TIME_LIMITS {
         sqlx::query("SELECT unstuck.set_limit($1, $2)")
             .bind(limit)
             .bind(seconds)

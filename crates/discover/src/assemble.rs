@@ -2,96 +2,114 @@
 //!
 //! Until then every role is over the payments' own table, which the questions and the samples rely on.
 
-use super::catalogue::{Column, Kind, Table, literal};
+use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
 use super::evidence::Certainty::{Sure, Unsure};
-use super::evidence::choose;
-use super::field::{self, Field, Hop};
-use super::order::Order;
-use super::proposal::{Proposal, Relation};
+use super::evidence::best_scoring_column;
+use super::field::{self, DirectOrJoinedColumn, ForeignKeyJoin};
+use super::order::DiscoveredOrderTable;
+use super::proposal::{Proposal, ProposedTableMapping};
 use super::related::UnpaidOrders;
 use super::{Discovery, payments, roles};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// The statuses of an order that stands in for its payment.
-const ORDER_UNPAID: &str = "order_unpaid";
-const ORDER_CANCELLED: &str = "order_cancelled";
+/// The status value that the table mapping gives to an unpaid order that has no payment row yet.
+const ORDER_UNPAID_STATUS: &str = "order_unpaid";
+const ORDER_CANCELLED_STATUS: &str = "order_cancelled";
 
 impl Discovery {
-    /// The mapping to write. `provider` is the configured name of the provider that the payments go to.
-    pub fn mapping(&self, provider: Option<&str>) -> Proposal {
+    /// Returns the table mapping to write to the configuration. `provider` is the configured name of the payments'
+    /// provider.
+    pub fn final_table_mapping(&self, provider: Option<&str>) -> Proposal {
         let mut proposal = self.proposal.clone();
-        let Some((table, payments)) = self.payments() else {
+        let Some((table, payments)) = self.mapped_payments_table() else {
             return proposal;
         };
         let mut payments = payments.clone();
-        self.put_provider(&mut payments, table, provider);
-        self.put_parent_fields(&mut payments, table);
+        self.map_provider_column(&mut payments, table, provider);
+        self.map_currency_and_email(&mut payments, table);
         if let Some(order) = &self.related.order {
-            proposal.orders = order.relation();
-            put_order_fields(&mut payments, table, order);
+            proposal.orders = order.orders_table_mapping();
+            map_amount_and_time_from_order(&mut payments, table, order);
             match (&order.hop, &self.related.unpaid_orders) {
-                (None, _) => payments.set("order_id", Source::One(order.key.name.clone()), Sure),
+                (None, _) => {
+                    payments.set(
+                        "order_id",
+                        ColumnRoleSource::One(order.key.name.clone()),
+                        Sure,
+                    );
+                }
                 (Some(hop), Some(unpaid)) => {
                     let methods = self.related.methods.as_ref();
                     let method = methods.and_then(|methods| {
-                        Some((methods.column.as_str(), methods.usual_value()?))
+                        Some((
+                            methods.column.as_str(),
+                            methods.newest_provider_payment_method()?,
+                        ))
                     });
-                    Select::new(table, order, hop).with_unpaid_orders(
+                    PaymentOrderSelect::new(table, order, hop).select_with_unpaid_orders(
                         &mut payments,
                         unpaid,
                         method,
                     );
                 }
                 (Some(hop), None) if order.key != order.target => {
-                    Select::new(table, order, hop).with_order_key(&mut payments);
+                    PaymentOrderSelect::new(table, order, hop).select_with_order_key(&mut payments);
                 }
                 (Some(_), None) => {}
             }
         }
-        proposal.events = super::notifications::put(&self.tables, &mut payments, table);
+        proposal.events =
+            super::notifications::map_adyen_notifications(&self.tables, &mut payments, table);
         proposal.payments = Some(payments);
         proposal
     }
 
-    fn put_provider(&self, payments: &mut Relation, table: &Table, provider: Option<&str>) {
+    fn map_provider_column(
+        &self,
+        payments: &mut ProposedTableMapping,
+        table: &Table,
+        provider: Option<&str>,
+    ) {
         let methods = self.related.methods.as_ref();
         let methods =
             methods.filter(|methods| payments.column("provider") == Some(&methods.column));
         if let Some((methods, provider)) = methods.zip(provider)
-            && let Some(source) = methods.source(table, payments, provider)
+            && let Some(source) = methods.provider_name_expression(table, payments, provider)
         {
             payments.set("provider", source, Sure);
         }
     }
 
-    /// Adds the currency and the e-mail address, from the payment's other parents where the order lacks them.
-    fn put_parent_fields(&self, payments: &mut Relation, table: &Table) {
+    /// Maps the currency and the e-mail address, from the payment's other parent tables where the order lacks them.
+    fn map_currency_and_email(&self, payments: &mut ProposedTableMapping, table: &Table) {
         let order = self.related.order.as_ref();
         if let Some(entry) = payments.get("currency").cloned() {
             let column = payments
                 .column("currency")
                 .and_then(|name| table.column(name));
-            if let Some(code) =
-                column.and_then(|column| field::currency_code(table, column, &self.tables))
+            if let Some(code) = column
+                .and_then(|column| field::resolve_currency_code_field(table, column, &self.tables))
             {
-                payments.set("currency", code.source(), entry.certainty);
+                payments.set("currency", code.to_mapped_source(), entry.certainty);
             }
         } else if order.is_none_or(|order| order.currency.is_none())
-            && let Some((currency, _)) = field::currency(table, &self.tables)
-            && matches!(currency.source(), Source::Sql(_))
+            && let Some((currency, _)) = field::find_currency_field(table, &self.tables)
+            && matches!(currency.to_mapped_source(), ColumnRoleSource::Sql(_))
         {
-            payments.set("currency", currency.source(), Unsure);
+            payments.set("currency", currency.to_mapped_source(), Unsure);
         }
-        if let Some(email) = field::email(table, &self.tables).map(|email| email.source())
-            && (matches!(email, Source::One(_)) || order.is_none_or(|order| order.email.is_none()))
+        if let Some(email) =
+            field::find_email_field(table, &self.tables).map(|email| email.to_mapped_source())
+            && (matches!(email, ColumnRoleSource::One(_))
+                || order.is_none_or(|order| order.email.is_none()))
         {
             payments.set("email", email, Sure);
         }
     }
 
-    /// Where the currency is, if the mapping will have one.
-    pub fn currency(&self) -> Option<Source> {
-        let mapping = self.mapping(None);
+    /// Returns the column or expression that holds the currency, if the table mapping will have one.
+    pub fn currency_source(&self) -> Option<ColumnRoleSource> {
+        let mapping = self.final_table_mapping(None);
         let relations = mapping.orders.iter().chain(&mapping.payments);
         let own = self.proposal.payments.iter();
         let entry = own
@@ -101,40 +119,51 @@ impl Discovery {
     }
 }
 
-/// A table of attempts may leave the amount, and a bare link table the time, to the order.
-fn put_order_fields(payments: &mut Relation, table: &Table, order: &Order) {
-    let from_order = |column| Source::Sql(order.sql_from_payment(&Field::own(column)));
+/// Takes the amount and the creation time from the order where the payments' table lacks them, as a table of attempts
+/// or a bare link table may.
+fn map_amount_and_time_from_order(
+    payments: &mut ProposedTableMapping,
+    table: &Table,
+    order: &DiscoveredOrderTable,
+) {
+    let from_order = |column| {
+        ColumnRoleSource::Sql(
+            order.order_field_sql_for_payment(&DirectOrJoinedColumn::from_own_column(column)),
+        )
+    };
     if payments.get("amount").is_none()
-        && let Some((amount, _)) = choose(&roles::AMOUNT, &order.table, &[])
+        && let Some((amount, _)) =
+            best_scoring_column(&roles::AMOUNT_COLUMN_RULES, &order.table, &[])
     {
         payments.set("amount", from_order(amount), Unsure);
-        payments::put_unit(payments, amount);
+        payments::set_amount_unit(payments, amount);
     }
     if payments.get("created_at").is_none()
         && table.written != order.table.written
-        && let Some((created, _)) = choose(&roles::CREATED, &order.table, &[])
+        && let Some((created, _)) =
+            best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[])
     {
         payments.set("created_at", from_order(created), Unsure);
     }
 }
 
 /// One column of the SELECT: its value for a payment `p`, and for an order `o` without a payment.
-struct Output {
+struct SelectColumn {
     of_payment: String,
     of_order: String,
     alias: Option<String>,
 }
 
 /// The SELECT that joins the payments `p` to their orders `o`.
-struct Select<'a> {
+struct PaymentOrderSelect<'a> {
     table: &'a Table,
-    order: &'a Order,
-    hop: &'a Hop,
-    outputs: Vec<Output>,
+    order: &'a DiscoveredOrderTable,
+    hop: &'a ForeignKeyJoin,
+    outputs: Vec<SelectColumn>,
 }
 
-impl<'a> Select<'a> {
-    fn new(table: &'a Table, order: &'a Order, hop: &'a Hop) -> Self {
+impl<'a> PaymentOrderSelect<'a> {
+    fn new(table: &'a Table, order: &'a DiscoveredOrderTable, hop: &'a ForeignKeyJoin) -> Self {
         Self {
             table,
             order,
@@ -143,33 +172,40 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// Adds a column under a name that the table does not have, and returns it as a role's source.
-    fn add(&mut self, name: &str, of_payment: String, of_order: String) -> Source {
+    /// Adds a column to the SELECT under a name that the table does not have, and returns it for use in the table
+    /// mapping.
+    fn add_aliased_column(
+        &mut self,
+        name: &str,
+        of_payment: String,
+        of_order: String,
+    ) -> ColumnRoleSource {
         let mut alias = name.to_owned();
         while self.table.column(&alias).is_some() {
             alias.push('_');
         }
-        self.outputs.push(Output {
+        self.outputs.push(SelectColumn {
             of_payment,
             of_order,
             alias: Some(alias.clone()),
         });
-        Source::One(alias)
+        ColumnRoleSource::One(alias)
     }
 
-    fn add_order_columns(&mut self, payments: &mut Relation) {
+    fn add_order_columns(&mut self, payments: &mut ProposedTableMapping) {
         if self.order.key != self.order.target {
             let key = format!("o.{}", self.order.key.written);
-            let source = self.add("order_key", key.clone(), key);
+            let source = self.add_aliased_column("order_key", key.clone(), key);
             payments.set("order_id", source, Sure);
         }
         if let (None, Some((currency, _))) = (payments.get("currency"), &self.order.currency) {
-            let source = self.add("order_currency", currency.sql("o"), currency.sql("o"));
+            let source =
+                self.add_aliased_column("order_currency", currency.sql("o"), currency.sql("o"));
             payments.set("currency", source, Sure);
         }
     }
 
-    fn payment_rows(&self) -> String {
+    fn payment_rows_sql(&self) -> String {
         let outputs: Vec<String> = self
             .outputs
             .iter()
@@ -178,7 +214,7 @@ impl<'a> Select<'a> {
                 None => output.of_payment.clone(),
             })
             .collect();
-        let Hop {
+        let ForeignKeyJoin {
             column,
             table,
             target,
@@ -190,8 +226,8 @@ impl<'a> Select<'a> {
         )
     }
 
-    /// Each payment with the key of its order.
-    fn with_order_key(mut self, payments: &mut Relation) {
+    /// Makes the payments relation a SELECT of each payment with the key of its order.
+    fn select_with_order_key(mut self, payments: &mut ProposedTableMapping) {
         let own = if self.table.is_partly_hidden {
             let columns = self.table.columns.iter();
             columns
@@ -201,46 +237,47 @@ impl<'a> Select<'a> {
         } else {
             "p.*".to_owned()
         };
-        self.outputs.push(Output {
+        self.outputs.push(SelectColumn {
             of_payment: own,
             of_order: String::new(),
             alias: None,
         });
         self.add_order_columns(payments);
-        payments.from = self.payment_rows();
+        payments.from = self.payment_rows_sql();
     }
 
-    /// Each payment, and an open payment for each unpaid order that has none. `method` is a column and its value for the provider.
-    fn with_unpaid_orders(
+    /// Makes the payments relation a SELECT of each payment, plus an open payment for each unpaid order that has none.
+    /// `method` is a column and its value for the provider.
+    fn select_with_unpaid_orders(
         mut self,
-        payments: &mut Relation,
+        payments: &mut ProposedTableMapping,
         unpaid: &UnpaidOrders,
         method: Option<(&str, &str)>,
     ) {
-        self.add_id(payments);
+        self.add_payment_id_column(payments);
         self.add_order_columns(payments);
-        self.add_times(payments);
-        self.put_order_states(payments);
+        self.add_time_columns(payments);
+        self.map_unpaid_order_statuses(payments);
         for column in &self.table.columns {
-            if !is_used(payments, column) {
+            if !is_column_mapped(payments, column) {
                 continue;
             }
-            let of_order = match (payments.role_of(&column.name), method) {
-                (_, Some((name, value))) if name == column.name => Some(literal(value)),
-                (Some("status"), _) => Some(self.order_status()),
+            let of_order = match (payments.field_mapped_to_column(&column.name), method) {
+                (_, Some((name, value))) if name == column.name => Some(quote_sql_literal(value)),
+                (Some("status"), _) => Some(self.order_status_sql()),
                 (Some("amount"), _) => unpaid.total.clone(),
                 (Some("currency"), _) => self
                     .order
                     .currency
                     .as_ref()
                     .map(|(field, _)| field.sql("o"))
-                    .map(as_text),
+                    .map(cast_to_text),
                 _ if column.written == self.hop.column => Some(format!("o.{}", self.hop.target)),
                 _ => None,
             };
             // An enum of the payments cannot hold the order's values.
-            let needs_text =
-                column.kind() == Kind::Enum || payments.role_of(&column.name) == Some("status");
+            let needs_text = column.kind() == ColumnTypeKind::Enum
+                || payments.field_mapped_to_column(&column.name) == Some("status");
             let own = format!(
                 "p.{}",
                 if needs_text {
@@ -249,7 +286,7 @@ impl<'a> Select<'a> {
                     column.written.clone()
                 }
             );
-            self.outputs.push(Output {
+            self.outputs.push(SelectColumn {
                 of_payment: own,
                 of_order: of_order.unwrap_or_else(|| "NULL".to_owned()),
                 alias: None,
@@ -257,19 +294,20 @@ impl<'a> Select<'a> {
         }
         payments.from = format!(
             "{}UNION ALL\n{}",
-            self.payment_rows(),
-            self.order_rows(unpaid)
+            self.payment_rows_sql(),
+            self.unpaid_order_rows_sql(unpaid)
         );
     }
 
-    /// An order's first payment keeps the id that the order had before it, so that a resume can see it become paid.
-    fn add_id(&mut self, payments: &mut Relation) {
-        let Some(id) = payments.expression(self.table, "id") else {
+    /// Adds the payment id column. An order's first payment keeps the id that the unpaid order had, so that a resume
+    /// can see it become paid.
+    fn add_payment_id_column(&mut self, payments: &mut ProposedTableMapping) {
+        let Some(id) = payments.quoted_column(self.table, "id") else {
             return;
         };
-        let Hop { column, target, .. } = self.hop;
+        let ForeignKeyJoin { column, target, .. } = self.hop;
         let of_order = format!("'order-' || o.{target}");
-        let (earlier, this) = match payments.expression(self.table, "created_at") {
+        let (earlier, this) = match payments.quoted_column(self.table, "created_at") {
             Some(created) => (
                 format!("(e.{created}, e.{id})"),
                 format!("(p.{created}, p.{id})"),
@@ -281,25 +319,27 @@ impl<'a> Select<'a> {
              THEN p.{id}::text ELSE {of_order} END",
             self.table.written
         );
-        let source = self.add("payment_key", of_payment, of_order);
+        let source = self.add_aliased_column("payment_key", of_payment, of_order);
         payments.set("id", source, Sure);
     }
 
-    /// The charge is older than its row, so the payment counts as begun when the order was created.
-    fn add_times(&mut self, payments: &mut Relation) {
+    /// Adds the time columns. The charge is older than the payment row, so the payment counts as begun when the order
+    /// was created.
+    fn add_time_columns(&mut self, payments: &mut ProposedTableMapping) {
         let of_order = |role| {
-            choose(role, &self.order.table, &[]).map(|(column, _)| format!("o.{}", column.written))
+            best_scoring_column(role, &self.order.table, &[])
+                .map(|(column, _)| format!("o.{}", column.written))
         };
-        let Some(created) = of_order(&roles::CREATED) else {
+        let Some(created) = of_order(&roles::CREATED_AT_COLUMN_RULES) else {
             return;
         };
-        let updated = of_order(&roles::UPDATED).map_or_else(
+        let updated = of_order(&roles::UPDATED_AT_COLUMN_RULES).map_or_else(
             || created.clone(),
             |updated| format!("coalesce({updated}, {created})"),
         );
         let own = |role| {
             payments
-                .expression(self.table, role)
+                .quoted_column(self.table, role)
                 .map(|column| format!("p.{column}"))
         };
         let own_times: Vec<String> = [own("updated_at"), own("created_at")]
@@ -315,43 +355,48 @@ impl<'a> Select<'a> {
             [only] => only.clone(),
             both => format!("coalesce({})", both.join(", ")),
         };
-        let source = self.add("begun_at", begun, created);
+        let source = self.add_aliased_column("begun_at", begun, created);
         payments.set("created_at", source, Sure);
-        let source = self.add("changed_at", changed, updated);
+        let source = self.add_aliased_column("changed_at", changed, updated);
         payments.set("updated_at", source, Sure);
     }
 
-    fn put_order_states(&mut self, payments: &mut Relation) {
+    fn map_unpaid_order_statuses(&mut self, payments: &mut ProposedTableMapping) {
         if payments.get("status").is_none() {
             // Without a status, a payment's times tell its state, and an order's NULLs make it open.
             if payments.get("open").is_some() {
                 return;
             }
-            let source = self.add("payment_status", literal("paid"), self.order_status());
+            let source = self.add_aliased_column(
+                "payment_status",
+                quote_sql_literal("paid"),
+                self.order_status_sql(),
+            );
             payments.set("status", source, Sure);
-            payments.set_words("succeeded", vec!["paid".to_owned()], Unsure);
+            payments.set_status_values("succeeded", vec!["paid".to_owned()], Unsure);
         }
-        let cancelled = (!self.order.ended.is_empty()).then_some(("failed", ORDER_CANCELLED));
-        for (state, word) in [("open", ORDER_UNPAID)].into_iter().chain(cancelled) {
+        let cancelled =
+            (!self.order.ended.is_empty()).then_some(("failed", ORDER_CANCELLED_STATUS));
+        for (state, word) in [("open", ORDER_UNPAID_STATUS)].into_iter().chain(cancelled) {
             let certainty = payments.get(state).map_or(Sure, |entry| entry.certainty);
-            let words = [payments.words(state), &[word.to_owned()]].concat();
-            payments.set_words(state, words, certainty);
+            let words = [payments.mapped_values(state), &[word.to_owned()]].concat();
+            payments.set_status_values(state, words, certainty);
         }
     }
 
-    fn order_status(&self) -> String {
+    fn order_status_sql(&self) -> String {
         let ended = &self.order.ended;
         match self.order.status.as_ref().filter(|_| !ended.is_empty()) {
             Some(status) => format!(
-                "CASE WHEN o.{} THEN '{ORDER_CANCELLED}' ELSE '{ORDER_UNPAID}' END",
-                status.is_one_of(ended)
+                "CASE WHEN o.{} THEN '{ORDER_CANCELLED_STATUS}' ELSE '{ORDER_UNPAID_STATUS}' END",
+                status.in_list_sql(ended)
             ),
-            None => literal(ORDER_UNPAID),
+            None => quote_sql_literal(ORDER_UNPAID_STATUS),
         }
     }
 
-    fn order_rows(&self, unpaid: &UnpaidOrders) -> String {
-        let Hop {
+    fn unpaid_order_rows_sql(&self, unpaid: &UnpaidOrders) -> String {
+        let ForeignKeyJoin {
             column,
             table,
             target,
@@ -363,8 +408,8 @@ impl<'a> Select<'a> {
         conditions.extend(unpaid.total.iter().map(|total| format!("{total} > 0")));
         // An order that is paid without a payment row was free, or was settled in another way.
         let is_paid = match (&self.order.paid, &self.order.status) {
-            (Some(Source::Where(condition)), _) => Some(condition.clone()),
-            (Some(Source::Many(words)), Some(status)) => Some(status.is_one_of(words)),
+            (Some(ColumnRoleSource::Where(condition)), _) => Some(condition.clone()),
+            (Some(ColumnRoleSource::Many(words)), Some(status)) => Some(status.in_list_sql(words)),
             _ => None,
         };
         conditions.extend(is_paid.map(|is_paid| format!("(o.{is_paid}) IS NOT TRUE")));
@@ -381,14 +426,14 @@ impl<'a> Select<'a> {
     }
 }
 
-fn as_text(sql: String) -> String {
+fn cast_to_text(sql: String) -> String {
     sql + "::text"
 }
 
-/// Whether a role names the column, or has its name in an expression.
-fn is_used(payments: &Relation, column: &Column) -> bool {
-    payments.role_of(&column.name).is_some()
+/// Whether the payments' table mapping uses the column, directly or in an SQL expression.
+fn is_column_mapped(payments: &ProposedTableMapping, column: &Column) -> bool {
+    payments.field_mapped_to_column(&column.name).is_some()
         || payments.entries.iter().any(|entry| {
-            matches!(&entry.source, Source::Sql(sql) | Source::Where(sql) if sql.contains(&column.written))
+            matches!(&entry.source, ColumnRoleSource::Sql(sql) | ColumnRoleSource::Where(sql) if sql.contains(&column.written))
         })
 }

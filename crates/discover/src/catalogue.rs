@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::provider_ids::IdPlace;
+use super::provider_ids::ProviderIdLocation;
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Table {
@@ -13,13 +13,13 @@ pub struct Table {
     pub rows: f64,
     pub comment: Option<String>,
     pub columns: Vec<Column>,
-    pub links: Vec<Link>,
+    pub links: Vec<CatalogueForeignKey>,
     pub indexes: Vec<Index>,
     /// The login may read only some of its columns.
     pub is_partly_hidden: bool,
     /// Where its recent rows hold provider ids, the best place first.
     #[serde(skip)]
-    pub ids: Vec<IdPlace>,
+    pub ids: Vec<ProviderIdLocation>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
@@ -44,27 +44,27 @@ pub struct Column {
     pub seen: Vec<ObservedValue>,
 }
 
-/// A word that stands in a column.
+/// A value that was found in a sample of a column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObservedValue {
     pub word: String,
-    /// Rows have it for a short time only.
+    /// Whether rows have this value only for a short time.
     pub passes: bool,
-    pub responses: Responses,
+    pub responses: StoredResponsePresence,
 }
 
-/// Whether the records with one status have a stored response.
+/// Whether the idempotency records with a given status have a stored response.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Responses {
+pub enum StoredResponsePresence {
     Always,
     Never,
-    /// Some have one, or the table cannot tell.
+    /// Only some of the idempotency records have a stored response, or the table does not show whether they do.
     #[default]
     Unclear,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
-pub struct Link {
+pub struct CatalogueForeignKey {
     pub columns: Vec<String>,
     pub table: String,
     /// The other table's schema and name as SQL has to write them.
@@ -83,11 +83,11 @@ pub struct Index {
     pub only: Option<String>,
 }
 
-/// What a type can hold, as far as a guess needs it.
+/// The category of a column's SQL type, in as much detail as is needed to guess the column's purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum ColumnTypeKind {
     Text,
-    /// One of few words, by its type.
+    /// An enum type, which allows only a few values.
     Enum,
     Whole,
     /// A number with a fraction.
@@ -110,14 +110,14 @@ impl Table {
     }
 
     /// The type of the primary key's first column.
-    pub fn own_ids(&self) -> Option<Kind> {
+    pub fn primary_key_kind(&self) -> Option<ColumnTypeKind> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         self.column(primary.columns.first()?.as_deref()?)
             .map(Column::kind)
     }
 
     /// The column that is the primary key by itself.
-    pub fn primary_column(&self) -> Option<&Column> {
+    pub fn primary_key_column(&self) -> Option<&Column> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         match primary.columns.as_slice() {
             [Some(name)] => self.column(name),
@@ -126,7 +126,7 @@ impl Table {
     }
 
     /// The column of another table that a foreign key makes this column refer to.
-    pub fn reference(&self, column: &Column, other: &Self) -> Option<&str> {
+    pub fn referenced_column(&self, column: &Column, other: &Self) -> Option<&str> {
         self.links
             .iter()
             .filter(|link| link.written == other.written)
@@ -136,10 +136,10 @@ impl Table {
     }
 
     /// Whether the column's values are provider ids.
-    pub fn holds_ids(&self, column: &Column) -> bool {
+    pub fn holds_provider_ids(&self, column: &Column) -> bool {
         self.ids
             .iter()
-            .any(|place| place.is_column() && place.column == column.name)
+            .any(|place| place.is_whole_column() && place.column == column.name)
     }
 
     /// The readable columns as a select list.
@@ -152,7 +152,7 @@ impl Table {
         names.join(", ")
     }
 
-    pub fn is_link(&self, column: &Column) -> bool {
+    pub fn is_foreign_key_column(&self, column: &Column) -> bool {
         self.links
             .iter()
             .any(|link| link.columns.contains(&column.name))
@@ -160,35 +160,37 @@ impl Table {
 }
 
 impl Column {
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> ColumnTypeKind {
         if self.labels.is_some() {
-            return Kind::Enum;
+            return ColumnTypeKind::Enum;
         }
         let name = self.type_name.as_str();
         if name.ends_with("[]") {
-            return Kind::Other;
+            return ColumnTypeKind::Other;
         }
         let bare = name.split('(').next().unwrap_or(name).trim_end();
         match bare {
-            "text" | "character varying" | "character" | "citext" | "name" | "bpchar" => Kind::Text,
-            "smallint" | "integer" | "bigint" => Kind::Whole,
-            "numeric" if name.ends_with(",0)") => Kind::Whole,
-            "numeric" | "real" | "double precision" | "money" => Kind::Decimal,
-            "uuid" => Kind::Uuid,
-            "date" => Kind::Date,
-            "boolean" => Kind::Bool,
-            "json" | "jsonb" => Kind::Json,
-            "bytea" => Kind::Bytes,
-            "timestamp" if name.ends_with("with time zone") => Kind::Instant,
-            "timestamp with time zone" => Kind::Instant,
-            "timestamp" | "timestamp without time zone" => Kind::LocalTime,
-            _ => Kind::Other,
+            "text" | "character varying" | "character" | "citext" | "name" | "bpchar" => {
+                ColumnTypeKind::Text
+            }
+            "smallint" | "integer" | "bigint" => ColumnTypeKind::Whole,
+            "numeric" if name.ends_with(",0)") => ColumnTypeKind::Whole,
+            "numeric" | "real" | "double precision" | "money" => ColumnTypeKind::Decimal,
+            "uuid" => ColumnTypeKind::Uuid,
+            "date" => ColumnTypeKind::Date,
+            "boolean" => ColumnTypeKind::Bool,
+            "json" | "jsonb" => ColumnTypeKind::Json,
+            "bytea" => ColumnTypeKind::Bytes,
+            "timestamp" if name.ends_with("with time zone") => ColumnTypeKind::Instant,
+            "timestamp with time zone" => ColumnTypeKind::Instant,
+            "timestamp" | "timestamp without time zone" => ColumnTypeKind::LocalTime,
+            _ => ColumnTypeKind::Other,
         }
     }
 
     /// The column as SQL of type text.
     pub fn text_sql(&self) -> String {
-        let cast = if self.kind() == Kind::Text {
+        let cast = if self.kind() == ColumnTypeKind::Text {
             ""
         } else {
             "::text"
@@ -196,9 +198,13 @@ impl Column {
         [&self.written, cast].concat()
     }
 
-    /// The words it may hold by its type or a check, and those that were seen in it.
-    pub fn words(&self) -> Vec<String> {
-        let declared = self.labels.clone().unwrap_or_else(|| self.checked_words());
+    /// Returns the values that the column's enum type or a CHECK constraint allows, and those that were seen in its
+    /// rows.
+    pub fn known_values(&self) -> Vec<String> {
+        let declared = self
+            .labels
+            .clone()
+            .unwrap_or_else(|| self.check_constraint_values());
         let seen = self.seen.iter().map(|seen| seen.word.clone());
         let mut words = Vec::new();
         for word in declared.into_iter().chain(seen) {
@@ -209,38 +215,43 @@ impl Column {
         words
     }
 
-    /// The same with the default, which no row of a healthy service may have at the moment.
-    pub fn words_with_default(&self) -> Vec<String> {
-        let mut words = self.words();
-        words.extend(self.default_word().filter(|word| !words.contains(word)));
+    /// Returns the column's known values and its default, which no row of a healthy service may have at the moment.
+    pub fn known_values_with_default(&self) -> Vec<String> {
+        let mut words = self.known_values();
+        words.extend(
+            self.default_string_literal()
+                .filter(|word| !words.contains(word)),
+        );
         words
     }
 
-    pub fn responses(&self, word: &str) -> Responses {
+    pub fn response_presence_for_status(&self, word: &str) -> StoredResponsePresence {
         let seen = self.seen.iter().find(|seen| seen.word == word);
         seen.map(|seen| seen.responses).unwrap_or_default()
     }
 
-    /// The SQL condition that this column has one of these words.
-    pub fn is_one_of(&self, words: &[String]) -> String {
-        let literals: Vec<String> = words.iter().map(|word| literal(word)).collect();
+    /// Returns the SQL condition that this column has one of these values.
+    pub fn in_list_sql(&self, words: &[String]) -> String {
+        let literals: Vec<String> = words.iter().map(|word| quote_sql_literal(word)).collect();
         [&self.written, " IN (", &literals.join(", "), ")"].concat()
     }
 
-    /// The words of `CHECK (status IN ('a', 'b'))`, whatever the server made of it.
-    fn checked_words(&self) -> Vec<String> {
+    /// Returns the values that a constraint such as `CHECK (status IN ('a', 'b'))` allows, however the server has
+    /// rewritten it.
+    fn check_constraint_values(&self) -> Vec<String> {
         let lists =
             |rule: &&String| (rule.contains("ANY") || rule.contains(" = '")) && !rule.contains('~');
         self.checks
             .iter()
             .filter(lists)
-            .flat_map(|rule| literals(rule))
+            .flat_map(|rule| extract_string_literals(rule))
             .flat_map(|literal| array_items(&literal).unwrap_or_else(|| vec![literal]))
             .collect()
     }
 
-    /// The words a comment explains, each with its meaning: `N = new, P = pending at the bank`.
-    pub fn explained_words(&self) -> Vec<(String, String)> {
+    /// Returns the values that the column's comment explains, each with its meaning, as in
+    /// `N = new, P = pending at the bank`.
+    pub fn values_explained_in_comment(&self) -> Vec<(String, String)> {
         let pair = |piece: &str| {
             let (word, meaning) = piece.split_once(['=', '-', '–'])?;
             let word = word.rsplit(':').next()?.trim().trim_matches(['\'', '"']);
@@ -252,12 +263,14 @@ impl Column {
         if pairs.len() > 1 { pairs } else { Vec::new() }
     }
 
-    pub fn default_word(&self) -> Option<String> {
-        literals(self.default.as_deref()?).into_iter().next()
+    pub fn default_string_literal(&self) -> Option<String> {
+        extract_string_literals(self.default.as_deref()?)
+            .into_iter()
+            .next()
     }
 }
 
-pub(super) fn literal(text: &str) -> String {
+pub(super) fn quote_sql_literal(text: &str) -> String {
     ["'", &text.replace('\'', "''"), "'"].concat()
 }
 
@@ -271,8 +284,8 @@ fn array_items(literal: &str) -> Option<Vec<String>> {
     )
 }
 
-/// The string literals of an expression that the server wrote.
-pub fn literals(expression: &str) -> Vec<String> {
+/// Returns the string literals of an SQL expression as PostgreSQL prints it.
+pub fn extract_string_literals(expression: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut inside: Option<String> = None;
     let mut chars = expression.chars().peekable();
@@ -292,7 +305,7 @@ pub fn literals(expression: &str) -> Vec<String> {
 }
 
 impl Index {
-    pub fn has(&self, column: &str) -> bool {
+    pub fn has_column(&self, column: &str) -> bool {
         self.columns.iter().flatten().any(|known| known == column)
     }
 }

@@ -2,54 +2,55 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rehearsal::value::{Encoding, StoredTime, TimeForm, decode};
+use rehearsal::value::{DocumentEncoding, StoredTime, TimeForm, decode_json_document};
 use serde_json::Value;
 
-use super::catalogue::{Column, Kind, Table, literal};
+use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
 use super::evidence::Certainty::{Sure, Unsure};
-use super::lexicon::Sense as S;
-use super::names::{senses, words};
-use super::proposal::Relation;
+use super::lexicon::WordMeaning as S;
+use super::names::{name_meanings, split_name_into_words};
+use super::proposal::ProposedTableMapping;
 use super::row::{self, Row};
-use super::states::{MappedState, states};
+use super::states::{MappedPaymentState, classify_status_values};
 use super::{Discovery, Inspector};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// The most tables that are searched for records in documents.
-const MOST_STORES: usize = 5;
+/// The maximum number of tables that are searched for idempotency records stored as JSON documents.
+const MAX_JSON_TABLES_SEARCHED: usize = 5;
 
 /// One key of a JSON column, at any depth.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct JsonKeyLocation {
     column: String,
     path: Vec<String>,
 }
 
-/// The values at each place of some rows.
-struct Documents<'t> {
+/// The values that a sample of rows has at each key of the table's JSON columns.
+struct SampledJsonValues<'t> {
     table: &'t Table,
     rows: usize,
-    values: BTreeMap<Place, Vec<Value>>,
+    values: BTreeMap<JsonKeyLocation, Vec<Value>>,
 }
 
-impl<'t> Documents<'t> {
-    /// A text column counts only if all its values are JSON, because one that is not would fail every query.
+impl<'t> SampledJsonValues<'t> {
+    /// Collects the values at each JSON key of the rows. A text column counts only if all its values are JSON, because
+    /// one that is not would fail every query.
     fn new(table: &'t Table, rows: &[Row]) -> Self {
-        let mut values: BTreeMap<Place, Vec<Value>> = BTreeMap::new();
+        let mut values: BTreeMap<JsonKeyLocation, Vec<Value>> = BTreeMap::new();
         for column in &table.columns {
             let stored = rows
                 .iter()
                 .filter_map(|row| row.get(&column.name))
                 .filter(|value| !value.is_null());
             let documents: Option<Vec<Value>> = stored
-                .map(|value| match decode(value) {
-                    _ if column.kind() == Kind::Json => Some(value.clone()),
-                    Some((Encoding::Json, document)) => Some(document),
+                .map(|value| match decode_json_document(value) {
+                    _ if column.kind() == ColumnTypeKind::Json => Some(value.clone()),
+                    Some((DocumentEncoding::Json, document)) => Some(document),
                     Some(_) | None => None,
                 })
                 .collect();
             for document in documents.iter().flatten() {
-                let paths = row::paths(document).into_iter();
+                let paths = row::json_leaf_paths(document).into_iter();
                 for path in paths.filter(|path| {
                     path.len() <= 3 && path.iter().all(|key| row::is_field_name(key))
                 }) {
@@ -59,7 +60,7 @@ impl<'t> Documents<'t> {
                         .filter(|value| !value.is_null());
                     let column = column.name.clone();
                     values
-                        .entry(Place { column, path })
+                        .entry(JsonKeyLocation { column, path })
                         .or_default()
                         .extend(value.cloned());
                 }
@@ -72,8 +73,11 @@ impl<'t> Documents<'t> {
         }
     }
 
-    /// The shallowest place whose last key and values pass a test.
-    fn find(&self, test: impl Fn(&str, &[Value]) -> bool) -> Option<(&Place, &[Value])> {
+    /// Returns the least deeply nested JSON key whose name and values pass a test.
+    fn find_shallowest_key(
+        &self,
+        test: impl Fn(&str, &[Value]) -> bool,
+    ) -> Option<(&JsonKeyLocation, &[Value])> {
         let all = self.values.iter().filter(|(place, values)| {
             !values.is_empty() && place.path.last().is_some_and(|key| test(key, values))
         });
@@ -81,9 +85,9 @@ impl<'t> Documents<'t> {
         Some((place, values))
     }
 
-    fn sql(&self, place: &Place) -> Option<String> {
+    fn key_text_sql(&self, place: &JsonKeyLocation) -> Option<String> {
         let column = self.table.column(&place.column)?;
-        let cast = if column.kind() == Kind::Json {
+        let cast = if column.kind() == ColumnTypeKind::Json {
             ""
         } else {
             "::jsonb"
@@ -91,29 +95,29 @@ impl<'t> Documents<'t> {
         let (last, parents) = place.path.split_last()?;
         let steps: Vec<String> = parents
             .iter()
-            .map(|key| format!(" -> {}", literal(key)))
+            .map(|key| format!(" -> {}", quote_sql_literal(key)))
             .collect();
         Some(format!(
             "{}{cast}{} ->> {}",
             column.written,
             steps.concat(),
-            literal(last)
+            quote_sql_literal(last)
         ))
     }
 
-    /// The key that nearly every row has, and whose name says that it is an order's number.
-    fn order_number(&self, names_order: impl Fn(&str) -> bool) -> Option<String> {
-        let (place, _) = self.find(|key, values| {
-            let texts: BTreeSet<String> = values.iter().filter_map(row::text).collect();
+    /// Returns the SQL of the JSON key that nearly every row has, and whose name says that it is an order's number.
+    fn order_number_sql(&self, names_order: impl Fn(&str) -> bool) -> Option<String> {
+        let (place, _) = self.find_shallowest_key(|key, values| {
+            let texts: BTreeSet<String> = values.iter().filter_map(row::scalar_text).collect();
             names_order(key) && values.len() * 10 >= self.rows * 9 && texts.len() * 2 > values.len()
         })?;
-        self.sql(place)
+        self.key_text_sql(place)
     }
 }
 
 /// Whether a name is like `order_id`, `orderNumber` or `order`.
-fn is_order_number(name: &str) -> bool {
-    let name = senses(name);
+fn is_order_number_name(name: &str) -> bool {
+    let name = name_meanings(name);
     name.contains(&Some(S::Order))
         && name.iter().all(|sense| {
             matches!(
@@ -123,8 +127,8 @@ fn is_order_number(name: &str) -> bool {
         })
 }
 
-fn is_last_digits(name: &str) -> bool {
-    let name = words(name).concat();
+fn is_card_last4_name(name: &str) -> bool {
+    let name = split_name_into_words(name).concat();
     let is_of_another = ["ssn", "phone", "iban", "account", "tax"]
         .iter()
         .any(|word| name.contains(word));
@@ -135,27 +139,32 @@ fn is_last_digits(name: &str) -> bool {
 }
 
 impl Inspector<'_> {
-    /// Adds the card's last digits, and the order if only a JSON column names it.
-    pub(super) async fn find_in_payment_documents(&self, found: &mut Discovery) {
-        let Some((table, payments)) = found.payments() else {
+    /// Maps the card's last four digits, and the order id if only a JSON column of the payment holds it.
+    pub(super) async fn map_card_last4_and_json_order_id(&self, found: &mut Discovery) {
+        let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
-        let documents = Documents::new(table, &self.recent_rows(table).await);
-        let order = documents.order_number(is_order_number).filter(|_| {
-            payments
-                .get("order_id")
-                .is_none_or(|entry| entry.certainty == Unsure)
-        });
+        let documents = SampledJsonValues::new(table, &self.recent_rows(table).await);
+        let order = documents
+            .order_number_sql(is_order_number_name)
+            .filter(|_| {
+                payments
+                    .get("order_id")
+                    .is_none_or(|entry| entry.certainty == Unsure)
+            });
         let column = table
             .columns
             .iter()
-            .find(|column| is_last_digits(&column.name));
-        let digits = column.map(last_digits).or_else(|| {
-            let (place, _) = documents.find(|key, _| is_last_digits(key))?;
-            documents.sql(place).map(Source::Sql)
+            .find(|column| is_card_last4_name(&column.name));
+        let digits = column.map(card_last4_source).or_else(|| {
+            let (place, _) = documents.find_shallowest_key(|key, _| is_card_last4_name(key))?;
+            documents.key_text_sql(place).map(ColumnRoleSource::Sql)
         });
         if let Some(payments) = &mut found.proposal.payments {
-            for (role, source) in [("order_id", order.map(Source::Sql)), ("card_last4", digits)] {
+            for (role, source) in [
+                ("order_id", order.map(ColumnRoleSource::Sql)),
+                ("card_last4", digits),
+            ] {
                 if let Some(source) = source {
                     payments.set(role, source, Sure);
                 }
@@ -164,16 +173,16 @@ impl Inspector<'_> {
     }
 
     /// Returns the SQL of an order's number, where that is only a key of a JSON column.
-    pub(super) async fn find_order_number(&self, orders: &Table) -> Option<String> {
-        let documents = Documents::new(orders, &self.recent_rows(orders).await);
-        documents.order_number(|key| is_order_number(key) || key == "number")
+    pub(super) async fn find_order_number_in_json(&self, orders: &Table) -> Option<String> {
+        let documents = SampledJsonValues::new(orders, &self.recent_rows(orders).await);
+        documents.order_number_sql(|key| is_order_number_name(key) || key == "number")
     }
 
-    /// Finds a library's store in which each record is one JSON document under its key.
-    pub(super) async fn find_document_records(&self, found: &mut Discovery) {
+    /// Finds a library's table in which each idempotency record is one JSON document under its key.
+    pub(super) async fn find_json_idempotency_store(&self, found: &mut Discovery) {
         if found
             .proposal
-            .separate_records()
+            .separate_idempotency_mapping()
             .is_some_and(|records| records.get("done").is_some())
         {
             return;
@@ -181,46 +190,51 @@ impl Inspector<'_> {
         let stores = found.tables.iter().filter(|table| table.columns.len() <= 6);
         let stores = stores.filter_map(|table| {
             let key = table
-                .primary_column()
-                .filter(|key| senses(&key.name).contains(&Some(S::Key)))?;
-            Some((table, key)).filter(|_| key.kind() == Kind::Text)
+                .primary_key_column()
+                .filter(|key| name_meanings(&key.name).contains(&Some(S::Key)))?;
+            Some((table, key)).filter(|_| key.kind() == ColumnTypeKind::Text)
         });
-        for (table, key) in stores.take(MOST_STORES).collect::<Vec<_>>() {
+        for (table, key) in stores.take(MAX_JSON_TABLES_SEARCHED).collect::<Vec<_>>() {
             let rows = self.recent_rows(table).await;
-            let Some(mut records) = document_records(table, key, &rows) else {
+            let Some(mut records) = map_json_idempotency_table(table, key, &rows) else {
                 continue;
             };
             let keys: Vec<String> = rows
                 .iter()
                 .filter_map(|row| row::column_text(row, &key.name))
                 .collect();
-            let link = self.find_key_column(found, &keys).await;
+            let link = self.find_idempotency_key_column(found, &keys).await;
             if let Some((_, prefix)) = link.as_ref().filter(|(_, prefix)| !prefix.is_empty()) {
                 let rest = format!("substr({}, {})", key.written, prefix.chars().count() + 1);
-                records.set("key", Source::Sql(rest), Sure);
-                let has_prefix = format!("starts_with({}, {})", key.written, literal(prefix));
-                records.set("only", Source::Where(has_prefix), Sure);
+                records.set("key", ColumnRoleSource::Sql(rest), Sure);
+                let has_prefix = format!(
+                    "starts_with({}, {})",
+                    key.written,
+                    quote_sql_literal(prefix)
+                );
+                records.set("only", ColumnRoleSource::Where(has_prefix), Sure);
             }
             if let Some((payments, (column, _))) = found.proposal.payments.as_mut().zip(link) {
                 let parts = [("key".to_owned(), vec![column])];
-                payments.set("record", Source::Parts(parts.into()), Sure);
+                payments.set("record", ColumnRoleSource::Parts(parts.into()), Sure);
             }
             found.proposal.records = Some(records);
             return;
         }
     }
 
-    /// Returns the payments' column that has these keys, and the prefix that the store puts before each.
-    async fn find_key_column(
+    /// Returns the payments' column that holds these idempotency keys, and the prefix that the idempotency store puts
+    /// before each.
+    async fn find_idempotency_key_column(
         &self,
         found: &Discovery,
         keys: &[String],
     ) -> Option<(String, String)> {
-        let (table, _) = found.payments()?;
+        let (table, _) = found.mapped_payments_table()?;
         let column = table
             .columns
             .iter()
-            .find(|column| super::records::says_idempotency(column))?;
+            .find(|column| super::records::mentions_idempotency(column))?;
         let rows = self.recent_rows(table).await;
         let mut prefixes: BTreeMap<&str, usize> = BTreeMap::new();
         for own in rows
@@ -236,27 +250,34 @@ impl Inspector<'_> {
     }
 }
 
-/// A number loses its leading zeros.
-fn last_digits(column: &Column) -> Source {
-    if column.kind() == Kind::Whole {
-        Source::Sql(format!("lpad({}::text, 4, '0')", column.written))
+/// Returns the source of a card's last four digits. An integer column is padded, because a number loses its leading
+/// zeros.
+fn card_last4_source(column: &Column) -> ColumnRoleSource {
+    if column.kind() == ColumnTypeKind::Whole {
+        ColumnRoleSource::Sql(format!("lpad({}::text, 4, '0')", column.written))
     } else {
-        Source::One(column.name.clone())
+        ColumnRoleSource::One(column.name.clone())
     }
 }
 
-/// The roles of a table whose documents have a status, a stored HTTP status code and a time of creation.
-fn document_records(table: &Table, key: &Column, rows: &[Row]) -> Option<Relation> {
-    let documents = Documents::new(table, rows);
+/// Maps a table of idempotency records whose JSON documents have a status, a stored HTTP status code and a creation
+/// time.
+fn map_json_idempotency_table(
+    table: &Table,
+    key: &Column,
+    rows: &[Row],
+) -> Option<ProposedTableMapping> {
+    let documents = SampledJsonValues::new(table, rows);
     let has = |name: &str, any: &[S]| {
-        senses(name)
+        name_meanings(name)
             .iter()
             .flatten()
             .any(|sense| any.contains(sense))
     };
-    let (status, words) = documents
-        .find(|key, values| has(key, &[S::Status]) && values.iter().all(Value::is_string))?;
-    let (code, _) = documents.find(|key, values| {
+    let (status, words) = documents.find_shallowest_key(|key, values| {
+        has(key, &[S::Status]) && values.iter().all(Value::is_string)
+    })?;
+    let (code, _) = documents.find_shallowest_key(|key, values| {
         let is_http = |value: &Value| {
             value
                 .as_u64()
@@ -264,9 +285,9 @@ fn document_records(table: &Table, key: &Column, rows: &[Row]) -> Option<Relatio
         };
         has(key, &[S::Status, S::Code, S::ResponseCode]) && values.iter().all(is_http)
     })?;
-    let (created, times) =
-        documents.find(|key, values| has(key, &[S::Created]) && values.len() == rows.len())?;
-    let created = documents.sql(created)?;
+    let (created, times) = documents
+        .find_shallowest_key(|key, values| has(key, &[S::Created]) && values.len() == rows.len())?;
+    let created = documents.key_text_sql(created)?;
     let created = match times.first()? {
         Value::Number(number) if number.as_u64()? > 100_000_000_000 => {
             format!("to_timestamp(({created})::numeric / 1000)")
@@ -277,19 +298,23 @@ fn document_records(table: &Table, key: &Column, rows: &[Row]) -> Option<Relatio
         | Value::Bool(_)
         | Value::Array(_)
         | Value::Object(_)) => {
-            let time = StoredTime::read(text, payments::time::Instant::UNIX_EPOCH)?;
+            let time = StoredTime::from_stored_value(text, payments::time::Instant::UNIX_EPOCH)?;
             (time.form == TimeForm::Zoned).then(|| format!("({created})::timestamptz"))?
         }
     };
-    let mut records = Relation::new(table, Sure);
-    records.set("key", Source::One(key.name.clone()), Sure);
-    records.set("status", Source::Sql(documents.sql(status)?), Sure);
+    let mut records = ProposedTableMapping::new(table, Sure);
+    records.set("key", ColumnRoleSource::One(key.name.clone()), Sure);
     records.set(
-        "response_code",
-        Source::Sql(format!("({})::integer", documents.sql(code)?)),
+        "status",
+        ColumnRoleSource::Sql(documents.key_text_sql(status)?),
         Sure,
     );
-    records.set("created_at", Source::Sql(created), Sure);
+    records.set(
+        "response_code",
+        ColumnRoleSource::Sql(format!("({})::integer", documents.key_text_sql(code)?)),
+        Sure,
+    );
+    records.set("created_at", ColumnRoleSource::Sql(created), Sure);
     for (role, senses) in [
         ("response_body", &[S::Body, S::Response][..]),
         ("fingerprint", &[S::Hash, S::Fingerprint]),
@@ -300,34 +325,46 @@ fn document_records(table: &Table, key: &Column, rows: &[Row]) -> Option<Relatio
                 && (role == "fingerprint" || !has(key, &[S::Hash]))
         };
         if let Some(sql) = documents
-            .find(is_named)
-            .and_then(|(place, _)| documents.sql(place))
+            .find_shallowest_key(is_named)
+            .and_then(|(place, _)| documents.key_text_sql(place))
         {
-            records.set(role, Source::Sql(sql), Sure);
+            records.set(role, ColumnRoleSource::Sql(sql), Sure);
         }
     }
-    let words: BTreeSet<String> = words.iter().filter_map(row::text).collect();
+    let words: BTreeSet<String> = words.iter().filter_map(row::scalar_text).collect();
     let words: Vec<String> = words.into_iter().collect();
     let mut by_state: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (word, state) in words.iter().zip(states(&words)) {
+    for (word, state) in words.iter().zip(classify_status_values(&words)) {
         let role = match state {
-            Some(MappedState::Succeeded) => "done",
-            Some(MappedState::Failed | MappedState::Refunded) => "failed",
-            Some(MappedState::Created | MappedState::Open | MappedState::Unknown) => "in_progress",
+            Some(MappedPaymentState::Succeeded) => "done",
+            Some(MappedPaymentState::Failed | MappedPaymentState::Refunded) => "failed",
+            Some(
+                MappedPaymentState::Created
+                | MappedPaymentState::Open
+                | MappedPaymentState::Unknown,
+            ) => "in_progress",
             None => "not_named",
         };
         by_state.entry(role).or_default().push(word.clone());
     }
     for (role, words) in by_state {
-        records.set_words(role, words, Sure);
+        records.set_status_values(role, words, Sure);
     }
     // A store that holds only finished records shows no word for the others.
     if let (None, Some(done)) = (records.get("in_progress"), records.get("done")) {
-        let ended = [done.source.words(), records.words("failed")].concat();
-        let ended: Vec<String> = ended.iter().map(|word| literal(word)).collect();
-        let condition = format!("({}) NOT IN ({})", documents.sql(status)?, ended.join(", "));
-        records.set("in_progress", Source::Where(condition), Sure);
+        let ended = [
+            done.source.column_names_or_status_values(),
+            records.mapped_values("failed"),
+        ]
+        .concat();
+        let ended: Vec<String> = ended.iter().map(|word| quote_sql_literal(word)).collect();
+        let condition = format!(
+            "({}) NOT IN ({})",
+            documents.key_text_sql(status)?,
+            ended.join(", ")
+        );
+        records.set("in_progress", ColumnRoleSource::Where(condition), Sure);
     }
-    records.fill(table, &[&super::roles::EXPIRY]);
+    records.guess_unmapped_fields(table, &[&super::roles::EXPIRES_AT_COLUMN_RULES]);
     records.get("done").is_some().then_some(records)
 }

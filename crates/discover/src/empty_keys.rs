@@ -1,16 +1,16 @@
 //! Takes the role of a key away from columns that the service never fills.
 
-use super::{Discovery, Inspector, Proposal, Relation, Table};
+use super::{Discovery, Inspector, Proposal, ProposedTableMapping, Table};
 
 /// The number of recent rows that are read.
-const SAMPLE: usize = 2_000;
+const SAMPLE_ROW_COUNT: usize = 2_000;
 
 impl Inspector<'_> {
-    /// A column that is NULL in every recent row holds no key, whatever its name says.
-    pub(super) async fn drop_empty_keys(&self, found: &mut Discovery) {
-        if found.proposal.key_is_on_payment()
+    /// Stops mapping a column as an idempotency key if it is NULL in every recent row, whatever the column's name says.
+    pub(super) async fn unmap_null_idempotency_keys(&self, found: &mut Discovery) {
+        if found.proposal.is_key_on_payment_row()
             && self
-                .is_always_null(found, found.proposal.records.as_ref(), "key")
+                .is_mapped_column_always_null(found, found.proposal.records.as_ref(), "key")
                 .await
         {
             found.proposal.records = None;
@@ -21,7 +21,7 @@ impl Inspector<'_> {
             } = &found.proposal;
             let relation = if is_payments { payments } else { records };
             if self
-                .is_always_null(found, relation.as_ref(), "provider_key")
+                .is_mapped_column_always_null(found, relation.as_ref(), "provider_key")
                 .await
             {
                 let Proposal {
@@ -31,34 +31,41 @@ impl Inspector<'_> {
                 relation.as_mut().and_then(|one| one.remove("provider_key"));
             }
         }
-        let link = found.payments().and_then(|(table, payments)| {
-            Some((table, payments.get("record")?.part("key")?.first()?))
+        let link = found.mapped_payments_table().and_then(|(table, payments)| {
+            Some((table, payments.get("record")?.named_part("key")?.first()?))
         });
         if let Some((table, column)) = link
-            && self.is_empty_column(table, column).await
+            && self.is_column_null_in_sample(table, column).await
         {
-            found.proposal.remove_link();
+            found.proposal.remove_idempotency_link();
         }
     }
 
-    async fn is_always_null(
+    async fn is_mapped_column_always_null(
         &self,
         found: &Discovery,
-        relation: Option<&Relation>,
+        relation: Option<&ProposedTableMapping>,
         role: &str,
     ) -> bool {
-        match relation.and_then(|relation| found.table(relation).zip(relation.column(role))) {
-            Some((table, column)) => self.is_empty_column(table, column).await,
+        match relation
+            .and_then(|relation| found.table_for_mapping(relation).zip(relation.column(role)))
+        {
+            Some((table, column)) => self.is_column_null_in_sample(table, column).await,
             None => false,
         }
     }
 
-    async fn is_empty_column(&self, table: &Table, column: &str) -> bool {
+    async fn is_column_null_in_sample(&self, table: &Table, column: &str) -> bool {
         let Some(column) = table.column(column).filter(|column| !column.required) else {
             return false;
         };
         let rows = self
-            .read_values(table, std::slice::from_ref(&column.written), "true", SAMPLE)
+            .read_expression_values(
+                table,
+                std::slice::from_ref(&column.written),
+                "true",
+                SAMPLE_ROW_COUNT,
+            )
             .await;
         !rows.is_empty() && rows.iter().all(|row| row.get(0).is_none())
     }

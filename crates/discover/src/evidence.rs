@@ -1,78 +1,78 @@
 //! Scores a column for a role by its name, type, constraints and values.
 //!
-//! Every [`Role`] has three short tables of evidence with weights. A guess is certain when its
+//! Every [`ColumnScoringRules`] has three short tables of evidence with weights. A guess is certain when its
 //! score is high and well ahead of the next one.
 
-use super::catalogue::{Column, Kind, Table};
-use super::lexicon::Sense;
-use super::names::{comment_senses, senses};
-use super::states::states;
+use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::lexicon::WordMeaning;
+use super::names::{comment_meanings, name_meanings};
+use super::states::classify_status_values;
 
-pub struct Role {
+pub struct ColumnScoringRules {
     pub name: &'static str,
-    /// The types that fit; others are impossible.
-    pub kinds: &'static [(Kind, i32)],
-    /// What the words of the name weigh.
-    pub words: &'static [(i32, &'static [Sense])],
-    /// The score of a word that is unrelated to the role.
+    /// The column types that suit the mapped field, each with its score. A column of any other type is ruled out.
+    pub kinds: &'static [(ColumnTypeKind, i32)],
+    /// The scores of the words in a column's name.
+    pub words: &'static [(i32, &'static [WordMeaning])],
+    /// The score of a word in the column's name that is unrelated to the mapped field.
     pub other: i32,
-    pub facts: &'static [(Fact, i32)],
+    pub facts: &'static [(ColumnProperty, i32)],
     /// The score from which a guess is certain, unless another guess comes close.
     pub sure: i32,
-    /// The weight at which the user is asked to confirm. With `None` the user is never asked.
+    /// The score from which the user is asked to confirm a guess. With `None` the user is never asked.
     pub ask: Option<i32>,
 }
 
-/// What the catalogue proves about a column.
+/// A property of a column that the database catalogue proves, such as being unique or NOT NULL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fact {
+pub enum ColumnProperty {
     Primary,
     InPrimary,
-    /// Unique without another column.
+    /// The column is unique by itself.
     Unique,
     /// One of the columns that are unique together.
     InUnique,
     Required,
-    /// Null until somebody knows it.
+    /// The column is nullable, as for a value that is not known at first.
     Optional,
-    /// A text where our own ids are none, and no foreign key: another system's id.
+    /// A text column that is not a foreign key, in a table whose own ids are not text. It suggests another system's id.
     NotOurs,
-    /// No other column has a type like it.
+    /// No other column of the table has a similar type.
     Only,
-    /// A new row has the time of the insert.
+    /// The column defaults to the time of the insert.
     DefaultsToNow,
     Positive,
-    /// Three letters, or a default such as 'EUR'.
+    /// The column holds three letters, or has a default such as 'EUR'.
     LikeCurrency,
-    /// Most of its words are states of a payment.
+    /// Most of the column's values are payment statuses.
     StateWords,
-    /// A foreign key, by what the other table's name means.
-    RefersTo(Sense),
+    /// A foreign key to a table whose name has this meaning.
+    RefersTo(WordMeaning),
     /// A foreign key to something that is neither a customer, a tenant nor an account.
     RefersElsewhere,
 }
 
-/// How far a guess can be trusted.
+/// How far a guess about a column or table can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Certainty {
     Unsure,
     Sure,
 }
 
-/// When the heaviest guess is taken, and when it is sure.
+/// The scores from which the best guess is proposed, and from which it counts as certain.
 #[derive(Debug, Clone, Copy)]
-pub struct Bar {
+pub struct ScoreThresholds {
     /// The score from which a guess is certain, and the lead that it needs over the next one.
     pub sure: i32,
     pub lead: i32,
-    /// The weight at which the user is asked to confirm. With `None` the user is never asked.
+    /// The score from which the user is asked to confirm a guess. With `None` the user is never asked.
     pub ask: Option<i32>,
 }
 
 /// Returns the guess with the highest score, if that is high enough. The first one wins a tie.
-pub fn heaviest<T: Copy>(
+pub fn highest_scoring_guess<T: Copy>(
     guesses: impl Iterator<Item = (i32, T)>,
-    bar: Bar,
+    bar: ScoreThresholds,
 ) -> Option<(T, Certainty)> {
     let mut guesses: Vec<(i32, T)> = guesses.collect();
     guesses.sort_by_key(|(weight, _)| std::cmp::Reverse(*weight));
@@ -84,9 +84,10 @@ pub fn heaviest<T: Copy>(
     (weight >= bar.ask?).then_some((best, Certainty::Unsure))
 }
 
-/// The best column for a role that is not taken yet, when one is good enough.
-pub fn choose<'t>(
-    role: &Role,
+/// Returns the best column for a mapped field, such as the amount, among those not taken yet, if its score is high
+/// enough.
+pub fn best_scoring_column<'t>(
+    role: &ColumnScoringRules,
     table: &'t Table,
     taken: &[&str],
 ) -> Option<(&'t Column, Certainty)> {
@@ -94,10 +95,11 @@ pub fn choose<'t>(
         .columns
         .iter()
         .filter(|column| !taken.contains(&column.name.as_str()));
-    let weighed = free.filter_map(|column| Some((weigh(role, table, column)?, column)));
-    heaviest(
+    let weighed =
+        free.filter_map(|column| Some((score_candidate_column(role, table, column)?, column)));
+    highest_scoring_guess(
         weighed,
-        Bar {
+        ScoreThresholds {
             sure: role.sure,
             lead: 2,
             ask: role.ask,
@@ -105,25 +107,30 @@ pub fn choose<'t>(
     )
 }
 
-/// Scores a column for a role. Returns `None` if the column's type does not suit the role.
-pub fn weigh(role: &Role, table: &Table, column: &Column) -> Option<i32> {
+/// Scores a column as a candidate for a mapped field, such as the amount. Returns `None` if the column's type does not
+/// suit it.
+pub fn score_candidate_column(
+    role: &ColumnScoringRules,
+    table: &Table,
+    column: &Column,
+) -> Option<i32> {
     let kind = role
         .kinds
         .iter()
         .find(|(kind, _)| *kind == column.kind())?
         .1;
-    let own = senses(&table.name);
-    let name = words_weigh(role, &own, &senses(&column.name));
+    let own = name_meanings(&table.name);
+    let name = score_column_name(role, &own, &name_meanings(&column.name));
     // The column's comment counts where it is stronger evidence than its name.
     let comment = column
         .comment
         .as_deref()
-        .map(comment_senses)
+        .map(comment_meanings)
         .filter(|senses| !senses.is_empty());
     let comment = comment.map_or(i32::MIN, |senses| {
-        words_weigh(role, &own, &senses).saturating_sub(1)
+        score_column_name(role, &own, &senses).saturating_sub(1)
     });
-    let facts = facts(table, column);
+    let facts = column_properties(table, column);
     let proven: i32 = role
         .facts
         .iter()
@@ -136,8 +143,12 @@ pub fn weigh(role: &Role, table: &Table, column: &Column) -> Option<i32> {
     )
 }
 
-fn words_weigh(role: &Role, own: &[Option<Sense>], name: &[Option<Sense>]) -> i32 {
-    let weight = |sense: &Option<Sense>| {
+fn score_column_name(
+    role: &ColumnScoringRules,
+    own: &[Option<WordMeaning>],
+    name: &[Option<WordMeaning>],
+) -> i32 {
+    let weight = |sense: &Option<WordMeaning>| {
         let listed = sense.and_then(|sense| {
             role.words
                 .iter()
@@ -153,35 +164,35 @@ fn words_weigh(role: &Role, own: &[Option<Sense>], name: &[Option<Sense>]) -> i3
     name.iter().map(weight).sum()
 }
 
-/// What the catalogue proves about a column.
-pub fn facts(table: &Table, column: &Column) -> Vec<Fact> {
+/// Returns the properties of a column that the database catalogue proves, such as being unique or NOT NULL.
+pub fn column_properties(table: &Table, column: &Column) -> Vec<ColumnProperty> {
     let mut facts = Vec::new();
     for index in table
         .indexes
         .iter()
-        .filter(|index| index.unique && index.has(&column.name))
+        .filter(|index| index.unique && index.has_column(&column.name))
     {
         let alone = index.columns.len() == 1;
         facts.push(match (index.primary, alone) {
-            (true, true) => Fact::Primary,
-            (true, false) => Fact::InPrimary,
-            (false, true) => Fact::Unique,
-            (false, false) => Fact::InUnique,
+            (true, true) => ColumnProperty::Primary,
+            (true, false) => ColumnProperty::InPrimary,
+            (false, true) => ColumnProperty::Unique,
+            (false, false) => ColumnProperty::InUnique,
         });
     }
     let default = column.default.as_deref().unwrap_or("").to_ascii_lowercase();
     let checked = |what: &str| column.checks.iter().any(|check| check.contains(what));
     let proven = [
-        (Fact::Required, column.required),
-        (Fact::Optional, !column.required),
+        (ColumnProperty::Required, column.required),
+        (ColumnProperty::Optional, !column.required),
         (
-            Fact::NotOurs,
-            column.kind() == Kind::Text
-                && table.own_ids() != Some(Kind::Text)
-                && !table.is_link(column),
+            ColumnProperty::NotOurs,
+            column.kind() == ColumnTypeKind::Text
+                && table.primary_key_kind() != Some(ColumnTypeKind::Text)
+                && !table.is_foreign_key_column(column),
         ),
         (
-            Fact::Only,
+            ColumnProperty::Only,
             table
                 .columns
                 .iter()
@@ -190,17 +201,23 @@ pub fn facts(table: &Table, column: &Column) -> Vec<Fact> {
                 == 1,
         ),
         (
-            Fact::DefaultsToNow,
+            ColumnProperty::DefaultsToNow,
             ["now()", "current_timestamp", "current_date"]
                 .iter()
                 .any(|now| default.contains(now)),
         ),
         (
-            Fact::Positive,
+            ColumnProperty::Positive,
             checked("> 0") || checked("> (0)") || checked(">= 0") || checked(">= (0)"),
         ),
-        (Fact::LikeCurrency, like_currency(column)),
-        (Fact::StateWords, has_state_words(column)),
+        (
+            ColumnProperty::LikeCurrency,
+            looks_like_currency_column(column),
+        ),
+        (
+            ColumnProperty::StateWords,
+            has_payment_status_values(column),
+        ),
     ];
     facts.extend(
         proven
@@ -213,38 +230,40 @@ pub fn facts(table: &Table, column: &Column) -> Vec<Fact> {
         .iter()
         .find(|link| link.columns == [column.name.as_str()])
     {
-        let other = senses(&link.table);
+        let other = name_meanings(&link.table);
         let persons = [
-            Sense::Customer,
-            Sense::Tenant,
-            Sense::Account,
-            Sense::Method,
-            Sense::Card,
-            Sense::Provider,
+            WordMeaning::Customer,
+            WordMeaning::Tenant,
+            WordMeaning::Account,
+            WordMeaning::Method,
+            WordMeaning::Card,
+            WordMeaning::Provider,
         ];
         if !persons.iter().any(|person| other.contains(&Some(*person))) {
-            facts.push(Fact::RefersElsewhere);
+            facts.push(ColumnProperty::RefersElsewhere);
         }
-        facts.extend(other.into_iter().flatten().map(Fact::RefersTo));
+        facts.extend(other.into_iter().flatten().map(ColumnProperty::RefersTo));
     }
     facts
 }
 
-fn like_currency(column: &Column) -> bool {
+fn looks_like_currency_column(column: &Column) -> bool {
     let code = |word: &String| word.len() == 3 && word.chars().all(|c| c.is_ascii_uppercase());
-    let words = column.words();
-    column.type_name.ends_with("(3)") && column.kind() == Kind::Text
-        || column.default_word().is_some_and(|word| code(&word))
+    let words = column.known_values();
+    column.type_name.ends_with("(3)") && column.kind() == ColumnTypeKind::Text
+        || column
+            .default_string_literal()
+            .is_some_and(|word| code(&word))
         || !words.is_empty() && words.iter().all(code)
 }
 
-fn has_state_words(column: &Column) -> bool {
+fn has_payment_status_values(column: &Column) -> bool {
     let words: Vec<String> = column
-        .words()
+        .known_values()
         .into_iter()
-        .chain(column.default_word())
+        .chain(column.default_string_literal())
         .collect();
-    let known = states(&words).iter().flatten().count();
+    let known = classify_status_values(&words).iter().flatten().count();
     known > 0 && known.saturating_mul(3) >= words.len().saturating_mul(2)
 }
 
@@ -266,42 +285,55 @@ mod tests {
         }
     }
 
-    fn chosen(role: &Role, columns: &[(&str, &str)]) -> Option<(String, Certainty)> {
+    fn chosen(role: &ColumnScoringRules, columns: &[(&str, &str)]) -> Option<(String, Certainty)> {
         let table = table(columns);
-        choose(role, &table, &[]).map(|(column, certainty)| (column.name.clone(), certainty))
+        best_scoring_column(role, &table, &[])
+            .map(|(column, certainty)| (column.name.clone(), certainty))
     }
 
     #[test]
     fn a_guess_is_sure_only_when_nothing_comes_near() {
         let one = [("gateway_reference", "text"), ("customer_id", "text")];
         assert_eq!(
-            chosen(&roles::PROVIDER_REF, &one),
+            chosen(&roles::PROVIDER_REF_COLUMN_RULES, &one),
             Some(("gateway_reference".to_owned(), Certainty::Sure))
         );
         let two = [("gateway_reference", "text"), ("psp_reference", "text")];
         assert_eq!(
-            chosen(&roles::PROVIDER_REF, &two).unwrap().1,
+            chosen(&roles::PROVIDER_REF_COLUMN_RULES, &two).unwrap().1,
             Certainty::Unsure
         );
     }
 
     #[test]
     fn a_type_that_cannot_hold_it_is_stronger_than_any_name() {
-        assert_eq!(chosen(&roles::AMOUNT, &[("amount", "text")]), None);
-        assert_eq!(chosen(&roles::CREATED, &[("created_at", "boolean")]), None);
+        assert_eq!(
+            chosen(&roles::AMOUNT_COLUMN_RULES, &[("amount", "text")]),
+            None
+        );
+        assert_eq!(
+            chosen(
+                &roles::CREATED_AT_COLUMN_RULES,
+                &[("created_at", "boolean")]
+            ),
+            None
+        );
     }
 
     #[test]
     fn what_belongs_to_a_person_or_a_fee_is_no_payment() {
         assert_eq!(
             chosen(
-                &roles::AMOUNT,
+                &roles::AMOUNT_COLUMN_RULES,
                 &[("fee_amount", "numeric"), ("amount_refunded", "numeric")]
             ),
             None
         );
         assert_eq!(
-            chosen(&roles::PROVIDER_REF, &[("provider_customer_id", "text")]),
+            chosen(
+                &roles::PROVIDER_REF_COLUMN_RULES,
+                &[("provider_customer_id", "text")]
+            ),
             None
         );
     }

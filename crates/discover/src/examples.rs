@@ -6,125 +6,152 @@ use serde_json::Value;
 
 use super::Inspector;
 use super::catalogue::Table;
-use super::finish::{Examples, Operation, Outcome, Samples};
-use super::lexicon::Sense as S;
-use super::link::{self, Side};
-use super::names::{senses, words};
-use super::proposal::Relation;
-use super::request_link::{find_order_field, link_through_order};
+use super::finish::{
+    CompletedPaymentExample, ExamplePaymentOutcome, PaidAndFailedExamples, PaymentOutcomeExamples,
+};
+use super::lexicon::WordMeaning as S;
+use super::link::{self, LinkedTableMapping};
+use super::names::{name_meanings, split_name_into_words};
+use super::proposal::ProposedTableMapping;
+use super::request_link::{find_request_order_id_field, link_payments_by_order_id};
 use super::row::{self, Row};
-use super::{Certainty, Discovery, ROWS, not_seen, roles, sample};
+use super::{Certainty, Discovery, TABLE_SAMPLE_TIMEOUT, roles, sample, sample_or_log_error};
 use payments::evidence::Observed;
-use rehearsal::changes::Changes;
-use rehearsal::history::History;
-use store::reading::Given;
+use rehearsal::changes::InferredColumnChanges;
+use rehearsal::history::PaymentHistorySample;
+use store::reading::SqlParameter;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
-const NEWEST: &str = "SELECT pg_catalog.to_jsonb(unstuck_row) AS document FROM (\
+const NEWEST_ROWS_SQL: &str = "SELECT pg_catalog.to_jsonb(unstuck_row) AS document FROM (\
     SELECT {columns} FROM (SELECT {columns} FROM {from}{part}) AS part WHERE {condition}{order} LIMIT {limit}\
     ) AS unstuck_row";
 
 /// How many rows of each kind are compared.
-const SAMPLE: usize = 50;
+const SAMPLE_ROW_COUNT: usize = 50;
 
 /// How many rows are searched for provider ids.
-const RECENT: usize = 300;
+const RECENT_ROW_COUNT: usize = 300;
 
-/// The most rows that are read for the values of a sample.
-const MOST_RELATED: usize = 500;
+/// The maximum number of rows that are read when rows are looked up by the values of a sample.
+const MAX_RELATED_ROWS: usize = 500;
 
-/// A table and its proposed roles.
-type Mapped<'a> = (&'a Table, &'a Relation);
+/// A table and its proposed column mapping.
+type TableWithMapping<'a> = (&'a Table, &'a ProposedTableMapping);
 
 impl Inspector<'_> {
-    /// Looks for the link in finished records, unless the catalogue has shown one that the rows bear out.
-    pub(super) async fn find_link_in_rows(&self, found: &mut Discovery) {
-        let does_match = self.check_key_link(found).await;
-        let Some((mut records, mut payments)) = found.proposal.sides(&found.tables) else {
+    /// Looks in completed idempotency records for their link to payments, unless the catalogue has shown a link that
+    /// the rows confirm.
+    pub(super) async fn find_idempotency_link_in_rows(&self, found: &mut Discovery) {
+        let does_match = self.verify_idempotency_key_link(found).await;
+        let Some((mut records, mut payments)) =
+            found.proposal.idempotency_and_payment_tables(&found.tables)
+        else {
             return;
         };
         let is_settled = payments.relation.get("record").is_some_and(|entry| {
-            let by_name = |role| entry.part(role).is_some();
+            let by_name = |role| entry.named_part(role).is_some();
             entry.certainty == Certainty::Sure || by_name("key") || by_name("id")
         });
         if is_settled && does_match {
             return;
         }
-        let finished = self.rows_in_states(mapped(&records), &["done"]).await;
-        let values: Vec<String> = link::candidates(records.table, records.relation, &finished)
-            .iter()
-            .flat_map(|candidate| finished.iter().filter_map(|record| candidate.value(record)))
-            .collect();
+        let finished = self
+            .rows_in_states(table_and_mapping(&records), &["done"])
+            .await;
+        let values: Vec<String> =
+            link::payment_id_candidates(records.table, records.relation, &finished)
+                .iter()
+                .flat_map(|candidate| {
+                    finished
+                        .iter()
+                        .filter_map(|record| candidate.value_in_idempotency_record(record))
+                })
+                .collect();
         let mut named = Vec::new();
         for role in ["id", "provider_ref"] {
-            if let Some(column) = payments.relation.expression(payments.table, role) {
-                named.extend(self.rows_with(mapped(&payments), &column, &values).await);
+            if let Some(column) = payments.relation.quoted_column(payments.table, role) {
+                named.extend(
+                    self.rows_with_column_values(table_and_mapping(&payments), &column, &values)
+                        .await,
+                );
             }
         }
-        link::from_rows(&mut records, &mut payments, &finished, &named);
+        link::map_key_link_from_rows(&mut records, &mut payments, &finished, &named);
         if payments.relation.get("record").is_none()
-            && let Some(field) = find_order_field(&records, &finished)
-            && let Some(column) = payments.relation.expression(payments.table, "order_id")
+            && let Some(field) = find_request_order_id_field(&records, &finished)
+            && let Some(column) = payments.relation.quoted_column(payments.table, "order_id")
         {
             let rows = self
-                .rows_with(mapped(&payments), &column, &field.orders())
+                .rows_with_column_values(table_and_mapping(&payments), &column, &field.order_ids())
                 .await;
-            link_through_order(&mut records, &mut payments, &field, &rows);
+            link_payments_by_order_id(&mut records, &mut payments, &field, &rows);
         }
     }
 
-    pub(super) async fn read_samples(
+    pub(super) async fn read_paid_and_failed_examples(
         &self,
         found: &Discovery,
-        history: &History,
+        history: &PaymentHistorySample,
         charges: &[Option<&Observed>],
-    ) -> Samples {
-        Samples {
+    ) -> PaidAndFailedExamples {
+        PaidAndFailedExamples {
             succeeded: self
-                .read_examples(found, history, charges, Outcome::Succeeded)
+                .read_outcome_examples(found, history, charges, ExamplePaymentOutcome::Succeeded)
                 .await,
             failed: self
-                .read_examples(found, history, charges, Outcome::Failed)
+                .read_outcome_examples(found, history, charges, ExamplePaymentOutcome::Failed)
                 .await,
         }
     }
 
-    /// The operations of the history with this outcome. Payments that no record leads to are read alone.
-    async fn read_examples(
+    /// Reads past payment operations with this outcome as examples. Payments that no idempotency record links to are
+    /// read without one.
+    async fn read_outcome_examples(
         &self,
         found: &Discovery,
-        history: &History,
+        history: &PaymentHistorySample,
         charges: &[Option<&Observed>],
-        outcome: Outcome,
-    ) -> Examples {
-        let changes = Changes::learn(history, outcome.in_history());
+        outcome: ExamplePaymentOutcome,
+    ) -> PaymentOutcomeExamples {
+        let changes =
+            InferredColumnChanges::infer_from_past_payments(history, outcome.history_outcome());
         let all = history
             .operations
             .iter()
             .zip(charges.iter().copied().chain(std::iter::repeat(None)));
-        let mut operations: Vec<Operation> = all
-            .filter(|(operation, _)| operation.outcome == outcome.in_history())
+        let mut operations: Vec<CompletedPaymentExample> = all
+            .filter(|(operation, _)| operation.outcome == outcome.history_outcome())
             .map(|(operation, charge)| {
-                Operation::new(operation, charge, changes.finished_at(history, operation))
+                CompletedPaymentExample::new(
+                    operation,
+                    charge,
+                    changes.estimate_payment_completion_time(history, operation),
+                )
             })
             .collect();
         // A payment that failed before it reached the provider is no example of a decline.
-        if operations.iter().any(Operation::has_charge) {
-            operations.retain(Operation::has_charge);
+        if operations.iter().any(CompletedPaymentExample::has_charge) {
+            operations.retain(CompletedPaymentExample::has_charge);
         }
         let mut events = Vec::new();
-        if let Some(mapped) = found.payments() {
+        if let Some(mapped) = found.mapped_payments_table() {
             if operations.iter().all(|one| one.payment.is_none()) {
-                let alone = self.rows_in_states(mapped, &[outcome.state()]).await;
-                operations.extend(alone.into_iter().map(Operation::of_payment));
+                let alone = self
+                    .rows_in_states(mapped, &[outcome.mapped_state_name()])
+                    .await;
+                operations.extend(
+                    alone
+                        .into_iter()
+                        .map(CompletedPaymentExample::from_payment_row),
+                );
             }
             let payments: Vec<Row> = operations
                 .iter()
                 .filter_map(|one| one.payment.clone())
                 .collect();
-            events = self.read_events(found, mapped.1, &payments).await;
+            events = self.read_outbox_events(found, mapped.1, &payments).await;
         }
-        Examples {
+        PaymentOutcomeExamples {
             operations,
             events,
             changes,
@@ -132,22 +159,22 @@ impl Inspector<'_> {
     }
 
     /// The outbox rows about these payments, each with its payment's id.
-    async fn read_events(
+    async fn read_outbox_events(
         &self,
         found: &Discovery,
-        payment_roles: &Relation,
+        payment_roles: &ProposedTableMapping,
         payments: &[Row],
     ) -> Vec<(String, Row)> {
-        let Some((outbox, id)) = found.outbox().zip(payment_roles.column("id")) else {
+        let Some((outbox, id)) = found.mapped_outbox_table().zip(payment_roles.column("id")) else {
             return Vec::new();
         };
         let (table, roles) = outbox;
         let subject = table.columns.iter().find(|column| {
-            let names_subject = words(&column.name).iter().any(|word| {
+            let names_subject = split_name_into_words(&column.name).iter().any(|word| {
                 ["aggregate", "entity", "subject", "resource"].contains(&word.as_str())
             });
             roles.column("payment_id") == Some(&column.name)
-                || names_subject && senses(&column.name).contains(&Some(S::Id))
+                || names_subject && name_meanings(&column.name).contains(&Some(S::Id))
         });
         let Some(subject) = subject else {
             return Vec::new();
@@ -156,75 +183,87 @@ impl Inspector<'_> {
             .iter()
             .filter_map(|payment| row::column_text(payment, id))
             .collect();
-        let events = self.rows_with(outbox, &subject.written, &ids).await;
+        let events = self
+            .rows_with_column_values(outbox, &subject.written, &ids)
+            .await;
         events
             .into_iter()
             .filter_map(|event| Some((row::column_text(&event, &subject.name)?, event)))
             .collect()
     }
 
-    async fn rows_in_states(&self, mapped: Mapped<'_>, states: &[&str]) -> Vec<Row> {
-        match mapped.1.condition(mapped.0, states) {
-            Some(condition) => self.newest(mapped, &condition, &[]).await,
+    async fn rows_in_states(&self, mapped: TableWithMapping<'_>, states: &[&str]) -> Vec<Row> {
+        match mapped.1.sql_condition_for_states(mapped.0, states) {
+            Some(condition) => self.newest_matching_rows(mapped, &condition, &[]).await,
             None => Vec::new(),
         }
     }
 
-    async fn rows_with(&self, mapped: Mapped<'_>, column: &str, values: &[String]) -> Vec<Row> {
+    async fn rows_with_column_values(
+        &self,
+        mapped: TableWithMapping<'_>,
+        column: &str,
+        values: &[String],
+    ) -> Vec<Row> {
         if values.is_empty() {
             return Vec::new();
         }
         let condition = format!("{column}::text = ANY ($1)");
-        self.newest(mapped, &condition, &[Given::Texts(values.to_vec())])
+        self.newest_matching_rows(mapped, &condition, &[SqlParameter::Texts(values.to_vec())])
             .await
     }
 
     /// The newest rows of any table.
     pub(super) async fn recent_rows(&self, table: &Table) -> Vec<Row> {
-        let mut relation = Relation::new(table, Certainty::Sure);
-        relation.fill(table, &[&roles::CREATED]);
-        self.read_rows((table, &relation), "true", &[], RECENT)
+        let mut relation = ProposedTableMapping::new(table, Certainty::Sure);
+        relation.guess_unmapped_fields(table, &[&roles::CREATED_AT_COLUMN_RULES]);
+        self.read_rows((table, &relation), "true", &[], RECENT_ROW_COUNT)
             .await
     }
 
-    async fn newest(&self, mapped: Mapped<'_>, condition: &str, given: &[Given]) -> Vec<Row> {
+    async fn newest_matching_rows(
+        &self,
+        mapped: TableWithMapping<'_>,
+        condition: &str,
+        given: &[SqlParameter],
+    ) -> Vec<Row> {
         let limit = if given.is_empty() {
-            SAMPLE
+            SAMPLE_ROW_COUNT
         } else {
-            MOST_RELATED
+            MAX_RELATED_ROWS
         };
         self.read_rows(mapped, condition, given, limit).await
     }
 
     async fn read_rows(
         &self,
-        (table, relation): Mapped<'_>,
+        (table, relation): TableWithMapping<'_>,
         condition: &str,
-        given: &[Given],
+        given: &[SqlParameter],
         limit: usize,
     ) -> Vec<Row> {
         let order = relation
-            .expression(table, "created_at")
+            .quoted_column(table, "created_at")
             .map(|column| format!(" ORDER BY {column} DESC NULLS LAST"))
             .unwrap_or_default();
-        let sql = sample::fill(
-            NEWEST,
+        let sql = sample::fill_sql_template(
+            NEWEST_ROWS_SQL,
             &[
                 ("columns", &table.column_list()),
                 ("from", &table.written),
-                ("part", &sample::part(table)),
+                ("part", &sample::large_table_limit_clause(table)),
                 ("condition", condition),
                 ("order", &order),
                 ("limit", &limit.to_string()),
             ],
         );
-        let statement = sample::statement("recent rows", sql, given.len());
-        let read = self
-            .store
-            .read_interactive(ROWS, "reading recent rows", async |reading| {
-                reading.ask::<Value>(&statement, given).await
-            });
-        let documents = not_seen(read.await).unwrap_or_default();
+        let statement = sample::sampling_statement("recent rows", sql, given.len());
+        let read = self.store.run_interactive_read(
+            TABLE_SAMPLE_TIMEOUT,
+            "reading recent rows",
+            async |reading| reading.run_query::<Value>(&statement, given).await,
+        );
+        let documents = sample_or_log_error(read.await).unwrap_or_default();
         documents
             .into_iter()
             .filter_map(|document| serde_json::from_value(document).ok())
@@ -232,6 +271,6 @@ impl Inspector<'_> {
     }
 }
 
-fn mapped<'s>(side: &'s Side<'_>) -> Mapped<'s> {
+fn table_and_mapping<'s>(side: &'s LinkedTableMapping<'_>) -> TableWithMapping<'s> {
     (side.table, side.relation)
 }

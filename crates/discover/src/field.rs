@@ -1,32 +1,33 @@
 //! Values that belong to a row and may stand in another table: its currency, e-mail address and provider account.
 
-use super::catalogue::{Column, Kind, Table};
+use super::catalogue::{Column, ColumnTypeKind, Table};
 use super::evidence::Certainty::{self, Sure, Unsure};
-use super::evidence::choose;
-use super::lexicon::Sense as S;
-use super::names::{senses, words};
+use super::evidence::best_scoring_column;
+use super::lexicon::WordMeaning as S;
+use super::names::{name_meanings, split_name_into_words};
 use super::roles;
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
 /// A column of a row, or of the row that one of its foreign keys refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Field {
+pub(super) struct DirectOrJoinedColumn {
     name: String,
     written: String,
-    hop: Option<Hop>,
+    hop: Option<ForeignKeyJoin>,
 }
 
 /// A foreign key of one column. All names are as SQL has to write them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Hop {
+pub(super) struct ForeignKeyJoin {
     pub(super) column: String,
     pub(super) table: String,
     pub(super) target: String,
 }
 
-impl Hop {
-    /// Reads an expression over the other row, whose alias is `inner`, for the row with the alias `outer`.
-    pub(super) fn select(&self, expression: &str, inner: &str, outer: &str) -> String {
+impl ForeignKeyJoin {
+    /// Returns a subquery that reads an expression from the referenced row, whose alias is `inner`, for the row with
+    /// the alias `outer`.
+    pub(super) fn subquery_sql(&self, expression: &str, inner: &str, outer: &str) -> String {
         let Self {
             column,
             table,
@@ -38,8 +39,8 @@ impl Hop {
     }
 }
 
-impl Field {
-    pub(super) fn own(column: &Column) -> Self {
+impl DirectOrJoinedColumn {
+    pub(super) fn from_own_column(column: &Column) -> Self {
         Self {
             name: column.name.clone(),
             written: column.written.clone(),
@@ -49,51 +50,52 @@ impl Field {
 
     pub(super) fn sql(&self, alias: &str) -> String {
         match &self.hop {
-            Some(hop) => hop.select(&format!("r.{}", self.written), "r", alias),
+            Some(hop) => hop.subquery_sql(&format!("r.{}", self.written), "r", alias),
             None => format!("{alias}.{}", self.written),
         }
     }
 
-    pub(super) fn source(&self) -> Source {
+    pub(super) fn to_mapped_source(&self) -> ColumnRoleSource {
         match self.hop {
-            Some(_) => Source::Sql(self.sql("t")),
-            None => Source::One(self.name.clone()),
+            Some(_) => ColumnRoleSource::Sql(self.sql("t")),
+            None => ColumnRoleSource::One(self.name.clone()),
         }
     }
 }
 
 /// A table that a foreign key refers to.
-pub(super) struct Parent<'t> {
+pub(super) struct ParentTable<'t> {
     pub(super) column: &'t Column,
     pub(super) table: &'t Table,
     pub(super) target: &'t Column,
 }
 
-impl Parent<'_> {
-    pub(super) fn hop(&self) -> Hop {
-        Hop {
+impl ParentTable<'_> {
+    pub(super) fn foreign_key_join(&self) -> ForeignKeyJoin {
+        ForeignKeyJoin {
             column: self.column.written.clone(),
             table: self.table.written.clone(),
             target: self.target.written.clone(),
         }
     }
 
-    pub(super) fn field(&self, column: &Column) -> Field {
-        Field {
-            hop: Some(self.hop()),
-            ..Field::own(column)
+    pub(super) fn joined_column(&self, column: &Column) -> DirectOrJoinedColumn {
+        DirectOrJoinedColumn {
+            hop: Some(self.foreign_key_join()),
+            ..DirectOrJoinedColumn::from_own_column(column)
         }
     }
 
-    fn is(&self, sense: S) -> bool {
-        senses(&self.table.name).last() == Some(&Some(sense))
-            || senses(&self.column.name).contains(&Some(sense))
+    fn name_has_meaning(&self, sense: S) -> bool {
+        name_meanings(&self.table.name).last() == Some(&Some(sense))
+            || name_meanings(&self.column.name).contains(&Some(sense))
     }
 }
 
-/// The readable tables that a table's foreign keys of one column refer to. Those that every row has come first.
-pub(super) fn parents<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<Parent<'t>> {
-    let mut parents: Vec<Parent<'t>> = table
+/// Returns the readable tables that a table's single-column foreign keys refer to. Those behind a NOT NULL column come
+/// first.
+pub(super) fn parent_tables<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<ParentTable<'t>> {
+    let mut parents: Vec<ParentTable<'t>> = table
         .links
         .iter()
         .filter(|link| link.written != table.written)
@@ -102,7 +104,7 @@ pub(super) fn parents<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<Parent<'
                 return None;
             };
             let other = tables.iter().find(|other| other.written == link.written)?;
-            Some(Parent {
+            Some(ParentTable {
                 column: table.column(column)?,
                 table: other,
                 target: other.column(target)?,
@@ -113,103 +115,138 @@ pub(super) fn parents<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<Parent<'
     parents
 }
 
-pub(super) fn parent_of<'t>(
+pub(super) fn parent_table_of_column<'t>(
     table: &'t Table,
     column: &str,
     tables: &'t [Table],
-) -> Option<Parent<'t>> {
-    parents(table, tables)
+) -> Option<ParentTable<'t>> {
+    parent_tables(table, tables)
         .into_iter()
         .find(|parent| parent.column.name == column)
 }
 
-fn is_text(column: &Column) -> bool {
-    matches!(column.kind(), Kind::Text | Kind::Enum)
+fn is_text_or_enum(column: &Column) -> bool {
+    matches!(column.kind(), ColumnTypeKind::Text | ColumnTypeKind::Enum)
 }
 
 /// The first text column whose name has one of these words. Earlier words are preferred.
-pub(super) fn text_column<'t>(table: &'t Table, wanted: &[&str]) -> Option<&'t Column> {
+pub(super) fn find_text_column_by_name<'t>(
+    table: &'t Table,
+    wanted: &[&str],
+) -> Option<&'t Column> {
     wanted.iter().find_map(|wanted| {
         table
             .columns
             .iter()
-            .filter(|column| is_text(column))
-            .filter(|column| words(&column.name).iter().any(|word| word == wanted))
+            .filter(|column| is_text_or_enum(column))
+            .filter(|column| {
+                split_name_into_words(&column.name)
+                    .iter()
+                    .any(|word| word == wanted)
+            })
             .min_by_key(|column| column.name.len())
     })
 }
 
 /// The currency code of a table's rows: in its own column, in a table of currencies, or on a parent such as an event or a shop.
-pub(super) fn currency(table: &Table, tables: &[Table]) -> Option<(Field, Certainty)> {
-    if let Some((column, certainty)) = choose(&roles::CURRENCY, table, &[]) {
-        return Some((currency_code(table, column, tables)?, certainty));
+pub(super) fn find_currency_field(
+    table: &Table,
+    tables: &[Table],
+) -> Option<(DirectOrJoinedColumn, Certainty)> {
+    if let Some((column, certainty)) =
+        best_scoring_column(&roles::CURRENCY_COLUMN_RULES, table, &[])
+    {
+        return Some((
+            resolve_currency_code_field(table, column, tables)?,
+            certainty,
+        ));
     }
-    let mut found = parents(table, tables).into_iter().filter_map(|parent| {
-        let (column, certainty) = choose(&roles::CURRENCY, parent.table, &[])?;
-        // A customer's preferred currency need not be the one that was charged.
-        let certainty = if parent.is(S::Customer) {
-            Unsure
-        } else {
-            certainty
-        };
-        is_text(column).then(|| (parent.field(column), certainty))
-    });
+    let mut found = parent_tables(table, tables)
+        .into_iter()
+        .filter_map(|parent| {
+            let (column, certainty) =
+                best_scoring_column(&roles::CURRENCY_COLUMN_RULES, parent.table, &[])?;
+            // A customer's preferred currency need not be the one that was charged.
+            let certainty = if parent.name_has_meaning(S::Customer) {
+                Unsure
+            } else {
+                certainty
+            };
+            is_text_or_enum(column).then(|| (parent.joined_column(column), certainty))
+        });
     let (field, certainty) = found.next()?;
     let is_only_one = found.next().is_none();
     Some((field, if is_only_one { certainty } else { Unsure }))
 }
 
 /// The code that a currency column holds or refers to.
-pub(super) fn currency_code(table: &Table, column: &Column, tables: &[Table]) -> Option<Field> {
-    let in_parent = parent_of(table, &column.name, tables).and_then(|parent| {
-        let code = text_column(parent.table, &["iso", "code", "currency", "name"])?;
-        (code != parent.target).then(|| parent.field(code))
+pub(super) fn resolve_currency_code_field(
+    table: &Table,
+    column: &Column,
+    tables: &[Table],
+) -> Option<DirectOrJoinedColumn> {
+    let in_parent = parent_table_of_column(table, &column.name, tables).and_then(|parent| {
+        let code = find_text_column_by_name(parent.table, &["iso", "code", "currency", "name"])?;
+        (code != parent.target).then(|| parent.joined_column(code))
     });
-    in_parent.or_else(|| is_text(column).then(|| Field::own(column)))
+    in_parent
+        .or_else(|| is_text_or_enum(column).then(|| DirectOrJoinedColumn::from_own_column(column)))
 }
 
 /// The customer's e-mail address, on the row itself or on its customer.
-pub(super) fn email(table: &Table, tables: &[Table]) -> Option<Field> {
-    let find = |table| text_column(table, &["email", "mail", "correo", "courriel"]);
+pub(super) fn find_email_field(table: &Table, tables: &[Table]) -> Option<DirectOrJoinedColumn> {
+    let find = |table| find_text_column_by_name(table, &["email", "mail", "correo", "courriel"]);
     let on_customer = || {
-        parents(table, tables)
+        parent_tables(table, tables)
             .into_iter()
-            .filter(|parent| parent.is(S::Customer))
-            .find_map(|parent| Some(parent.field(find(parent.table)?)))
+            .filter(|parent| parent.name_has_meaning(S::Customer))
+            .find_map(|parent| Some(parent.joined_column(find(parent.table)?)))
     };
-    find(table).map(Field::own).or_else(on_customer)
+    find(table)
+        .map(DirectOrJoinedColumn::from_own_column)
+        .or_else(on_customer)
 }
 
 /// The columns of a row and its parents that may hold a connected account's id.
-pub(super) fn accounts(table: &Table, tables: &[Table]) -> Vec<Field> {
+pub(super) fn connected_account_candidates(
+    table: &Table,
+    tables: &[Table],
+) -> Vec<DirectOrJoinedColumn> {
     let may_be_account = |column: &&Column| {
-        let name = senses(&column.name);
-        is_text(column)
+        let name = name_meanings(&column.name);
+        is_text_or_enum(column)
             && [S::Account, S::Provider, S::ProviderId]
                 .iter()
                 .any(|sense| name.contains(&Some(*sense)))
     };
     let own = table.columns.iter().filter(may_be_account);
-    let mut fields: Vec<Field> = own.map(Field::own).collect();
-    for parent in parents(table, tables) {
+    let mut fields: Vec<DirectOrJoinedColumn> =
+        own.map(DirectOrJoinedColumn::from_own_column).collect();
+    for parent in parent_tables(table, tables) {
         let columns = parent.table.columns.iter().filter(may_be_account);
-        fields.extend(columns.map(|column| parent.field(column)));
+        fields.extend(columns.map(|column| parent.joined_column(column)));
     }
     fields
 }
 
-/// When a row was created, for a table whose names do not say so: any time that it has, or seconds since 1970.
-pub(super) fn any_time(table: &Table) -> Option<(Source, Certainty)> {
-    let is_expiry = |column: &Column| senses(&column.name).contains(&Some(S::Until));
+/// Guesses when a row was created, for a table whose column names do not say so, from any time column or from seconds
+/// since 1970.
+pub(super) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource, Certainty)> {
+    let is_expiry = |column: &Column| name_meanings(&column.name).contains(&Some(S::Until));
     let time = table
         .columns
         .iter()
-        .filter(|column| matches!(column.kind(), Kind::Instant | Kind::LocalTime | Kind::Date))
+        .filter(|column| {
+            matches!(
+                column.kind(),
+                ColumnTypeKind::Instant | ColumnTypeKind::LocalTime | ColumnTypeKind::Date
+            )
+        })
         .filter(|column| !is_expiry(column))
         .min_by_key(|column| !column.required);
     let seconds = table.columns.iter().find(|column| {
-        let name = senses(&column.name);
-        column.kind() == Kind::Whole
+        let name = name_meanings(&column.name);
+        column.kind() == ColumnTypeKind::Whole
             && matches!(
                 name.as_slice(),
                 [Some(S::Created)] | [Some(S::Created), Some(S::At)]
@@ -218,11 +255,11 @@ pub(super) fn any_time(table: &Table) -> Option<(Source, Certainty)> {
     match (seconds, time) {
         // Some applications count milliseconds. No time in seconds is that large.
         (Some(Column { written, .. }), _) => Some((
-            Source::Sql(format!(
+            ColumnRoleSource::Sql(format!(
                 "to_timestamp(CASE WHEN {written} > 1e11 THEN {written} / 1000 ELSE {written} END)"
             )),
             Sure,
         )),
-        (None, time) => Some((Source::One(time?.name.clone()), Unsure)),
+        (None, time) => Some((ColumnRoleSource::One(time?.name.clone()), Unsure)),
     }
 }

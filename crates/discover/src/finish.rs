@@ -9,32 +9,35 @@ use std::collections::BTreeMap;
 
 use payments::evidence::Observed;
 use payments::time::Instant;
-use rehearsal::changes::{Change, Changes, is_counter};
-use rehearsal::history::{self, Part};
-use rehearsal::value::decoded;
+use rehearsal::changes::{
+    ColumnChangeOnCompletion, InferredColumnChanges, is_version_counter_name,
+};
+use rehearsal::history::{self, OperationRowKind};
+use rehearsal::value::decoded_or_original;
 use serde_json::{Value, json};
 
 use super::Discovery;
-use super::catalogue::{Column, Kind, Table};
-use super::lexicon::Sense as S;
-use super::names::{senses, words};
-use super::proposal::Relation;
+use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::lexicon::WordMeaning as S;
+use super::names::{name_meanings, split_name_into_words};
+use super::proposal::ProposedTableMapping;
 use super::row::{self, Row};
-use super::states::{MappedState, marked};
-use mapping::Source;
-pub use template::FILL_IN;
-use template::{Sample, Templater};
+use super::states::{MappedPaymentState, state_implied_by_name};
+use mapping::ColumnRoleSource;
+pub use template::FILL_IN_MARKER;
+use template::{ExampleValue, ValueTemplateBuilder};
 
-/// What `[finish.adopt]` and `[finish.fail]` would write.
+/// The proposed writes of the resume steps that mark a payment as paid (`[finish.adopt]`) or as failed
+/// (`[finish.fail]`).
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Finish {
-    pub adopt: FinishStep,
-    pub fail: FinishStep,
+pub struct ProposedResumeWrites {
+    pub adopt: ResumeStepWrites,
+    pub fail: ResumeStepWrites,
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct FinishStep {
-    /// Whether any finished row with this outcome was found.
+pub struct ResumeStepWrites {
+    /// Whether any row that the service completed with this outcome was found as an example.
     pub has_example: bool,
     pub record: Assignments,
     pub payment: Assignments,
@@ -43,23 +46,26 @@ pub struct FinishStep {
     pub event: Assignments,
 }
 
-impl Finish {
-    pub fn step(&self, step: history::Step) -> &FinishStep {
+impl ProposedResumeWrites {
+    pub fn writes_for_step(&self, step: history::RehearsedRecoveryStep) -> &ResumeStepWrites {
         match step {
-            history::Step::Adopt => &self.adopt,
-            history::Step::Fail => &self.fail,
+            history::RehearsedRecoveryStep::Adopt => &self.adopt,
+            history::RehearsedRecoveryStep::Fail => &self.fail,
         }
     }
 
-    pub fn step_mut(&mut self, step: history::Step) -> &mut FinishStep {
+    pub fn writes_for_step_mut(
+        &mut self,
+        step: history::RehearsedRecoveryStep,
+    ) -> &mut ResumeStepWrites {
         match step {
-            history::Step::Adopt => &mut self.adopt,
-            history::Step::Fail => &mut self.fail,
+            history::RehearsedRecoveryStep::Adopt => &mut self.adopt,
+            history::RehearsedRecoveryStep::Fail => &mut self.fail,
         }
     }
 }
 
-impl FinishStep {
+impl ResumeStepWrites {
     fn assignments(&self) -> impl Iterator<Item = &(String, Value)> {
         [&self.record, &self.payment, &self.order, &self.event]
             .into_iter()
@@ -70,12 +76,13 @@ impl FinishStep {
     pub fn unknown_columns(&self) -> Vec<&str> {
         let unknown = self
             .assignments()
-            .filter(|(_, value)| value.to_string().contains(FILL_IN));
+            .filter(|(_, value)| value.to_string().contains(FILL_IN_MARKER));
         unknown.map(|(column, _)| column.as_str()).collect()
     }
 
-    /// Gives a column that [`Self::unknown_columns`] names its value, or with `None` leaves it as it is.
-    pub fn supply(&mut self, column: &str, value: Option<&Value>) {
+    /// Sets the value of a column that [`Self::unknown_columns`] lists. With `None` the resume step does not write the
+    /// column.
+    pub fn fill_in_unknown_column(&mut self, column: &str, value: Option<&Value>) {
         for row in [
             &mut self.record,
             &mut self.payment,
@@ -83,7 +90,7 @@ impl FinishStep {
             &mut self.event,
         ] {
             row.retain_mut(|(name, own)| {
-                if name != column || !own.to_string().contains(FILL_IN) {
+                if name != column || !own.to_string().contains(FILL_IN_MARKER) {
                     return true;
                 }
                 value.inspect(|value| own.clone_from(value)).is_some()
@@ -91,7 +98,7 @@ impl FinishStep {
         }
     }
 
-    /// Whether it has an example and a value for every column.
+    /// Whether the resume step is based on an example row and has a value for every column.
     pub fn is_complete(&self) -> bool {
         self.has_example && self.assignments().next().is_some() && self.unknown_columns().is_empty()
     }
@@ -101,21 +108,21 @@ impl FinishStep {
 pub type Assignments = Vec<(String, Value)>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum ExamplePaymentOutcome {
     Succeeded,
     Failed,
 }
 
-impl Outcome {
-    /// The state of a payment, as a mapping names it.
-    pub(super) fn state(self) -> &'static str {
+impl ExamplePaymentOutcome {
+    /// Returns the payment state for this outcome, as the table mapping names it.
+    pub(super) fn mapped_state_name(self) -> &'static str {
         match self {
             Self::Succeeded => "succeeded",
             Self::Failed => "failed",
         }
     }
 
-    pub(super) fn in_history(self) -> history::Outcome {
+    pub(super) fn history_outcome(self) -> history::Outcome {
         match self {
             Self::Succeeded => history::Outcome::Paid,
             Self::Failed => history::Outcome::Declined,
@@ -123,30 +130,30 @@ impl Outcome {
     }
 
     /// Whether a name such as `paid_at` or `payment.failed` announces this outcome.
-    fn is_named_by(self, name: &str) -> bool {
+    fn is_implied_by_name(self, name: &str) -> bool {
         let state = match self {
-            Self::Succeeded => MappedState::Succeeded,
-            Self::Failed => MappedState::Failed,
+            Self::Succeeded => MappedPaymentState::Succeeded,
+            Self::Failed => MappedPaymentState::Failed,
         };
-        marked(name) == Some(state)
+        state_implied_by_name(name) == Some(state)
     }
 }
 
-/// A finished record, a finished payment, or both.
+/// A request that the service completed: its idempotency record, its payment row, or both.
 #[derive(Default)]
-pub(super) struct Operation {
+pub(super) struct CompletedPaymentExample {
     pub(super) record: Option<Row>,
     pub(super) payment: Option<Row>,
     order: Option<Row>,
-    /// What a resume would know of its charge, by the names of the placeholders.
+    /// What a resume would know about the operation's charge, keyed by placeholder name.
     charge: Option<Row>,
-    /// The time at which it was finished, and the seconds by which its local times are ahead of UTC.
+    /// The time at which the operation was finished, and the seconds by which its local times are ahead of UTC.
     finished_at: Option<(Instant, i64)>,
 }
 
-impl Operation {
+impl CompletedPaymentExample {
     pub(super) fn new(
-        operation: &history::Operation,
+        operation: &history::SampledPaymentOperation,
         charge: Option<&Observed>,
         finished_at: Instant,
     ) -> Self {
@@ -163,15 +170,21 @@ impl Operation {
             None => json!(stored.map(|stored| json!({ "ref": stored }))),
         };
         Self {
-            record: operation.row(Part::Record).cloned(),
-            payment: operation.row(Part::Payment).cloned(),
-            order: operation.row(Part::Order).cloned(),
+            record: operation
+                .row_showing_outcome(OperationRowKind::Record)
+                .cloned(),
+            payment: operation
+                .row_showing_outcome(OperationRowKind::Payment)
+                .cloned(),
+            order: operation
+                .row_showing_outcome(OperationRowKind::Order)
+                .cloned(),
             charge: facts.as_object().cloned(),
             finished_at: Some((finished_at, operation.utc_offset)),
         }
     }
 
-    pub(super) fn of_payment(payment: Row) -> Self {
+    pub(super) fn from_payment_row(payment: Row) -> Self {
         Self {
             payment: Some(payment),
             ..Self::default()
@@ -183,56 +196,68 @@ impl Operation {
     }
 }
 
-/// Recent operations with one outcome, newest first.
+/// Recently completed payment operations that have the same outcome, newest first.
 #[derive(Default)]
-pub(super) struct Examples {
-    pub(super) operations: Vec<Operation>,
+pub(super) struct PaymentOutcomeExamples {
+    pub(super) operations: Vec<CompletedPaymentExample>,
     /// Outbox rows, each with the id of its payment.
     pub(super) events: Vec<(String, Row)>,
-    pub(super) changes: Changes,
+    pub(super) changes: InferredColumnChanges,
 }
 
 #[derive(Default)]
-pub(super) struct Samples {
-    pub(super) succeeded: Examples,
-    pub(super) failed: Examples,
+pub(super) struct PaidAndFailedExamples {
+    pub(super) succeeded: PaymentOutcomeExamples,
+    pub(super) failed: PaymentOutcomeExamples,
 }
 
-pub(super) fn propose(found: &Discovery, samples: &Samples) -> Finish {
-    Finish {
-        adopt: step(found, samples, Outcome::Succeeded),
-        fail: step(found, samples, Outcome::Failed),
+pub(super) fn propose_resume_writes(
+    found: &Discovery,
+    samples: &PaidAndFailedExamples,
+) -> ProposedResumeWrites {
+    ProposedResumeWrites {
+        adopt: propose_resume_step_writes(found, samples, ExamplePaymentOutcome::Succeeded),
+        fail: propose_resume_step_writes(found, samples, ExamplePaymentOutcome::Failed),
     }
 }
 
-fn step(found: &Discovery, samples: &Samples, outcome: Outcome) -> FinishStep {
+fn propose_resume_step_writes(
+    found: &Discovery,
+    samples: &PaidAndFailedExamples,
+    outcome: ExamplePaymentOutcome,
+) -> ResumeStepWrites {
     let examples = match outcome {
-        Outcome::Succeeded => &samples.succeeded,
-        Outcome::Failed => &samples.failed,
+        ExamplePaymentOutcome::Succeeded => &samples.succeeded,
+        ExamplePaymentOutcome::Failed => &samples.failed,
     };
-    let templater = Templater::new(found, outcome, &examples.changes);
-    let mut step = FinishStep {
+    let templater = ValueTemplateBuilder::new(found, outcome, &examples.changes);
+    let mut step = ResumeStepWrites {
         has_example: !examples.operations.is_empty(),
-        ..FinishStep::default()
+        ..ResumeStepWrites::default()
     };
     let operations = || examples.operations.iter();
-    if let Some(mapped) = found.separate_records() {
+    if let Some(mapped) = found.separate_idempotency_table() {
         let rows = operations().filter_map(|one| Some((one, one.record.as_ref()?)));
-        let finished = Finished::new(&templater, mapped, rows);
-        step.record = finished.record();
+        let finished = CompletedExampleRows::new(&templater, mapped, rows);
+        step.record = finished.idempotency_record_assignments();
     }
-    if let Some(mapped) = found.payments() {
+    if let Some(mapped) = found.mapped_payments_table() {
         let rows = operations().filter_map(|one| Some((one, one.payment.as_ref()?)));
-        let finished = Finished::new(&templater, mapped, rows);
-        step.payment = if found.proposal.inserts_payment() {
-            finished.inserted_payment()
+        let finished = CompletedExampleRows::new(&templater, mapped, rows);
+        step.payment = if found.proposal.inserts_payment_on_completion() {
+            finished.payment_insert_assignments()
         } else {
-            finished.updated_payment()
+            finished.payment_update_assignments()
         };
-        if let Some(outbox) = found.outbox() {
-            let rows = operations()
-                .filter_map(|one| Some((one, event_of(one, mapped.1, examples, outcome)?)));
-            step.event = Finished::new(&templater, outbox, rows).event();
+        if let Some(outbox) = found.mapped_outbox_table() {
+            let rows = operations().filter_map(|one| {
+                Some((
+                    one,
+                    find_outcome_outbox_event(one, mapped.1, examples, outcome)?,
+                ))
+            });
+            step.event =
+                CompletedExampleRows::new(&templater, outbox, rows).outbox_event_assignments();
         }
     }
     // The order of a declined payment is left alone, because the customer may pay it in another way.
@@ -240,36 +265,36 @@ fn step(found: &Discovery, samples: &Samples, outcome: Outcome) -> FinishStep {
         .related
         .order
         .as_ref()
-        .filter(|_| outcome == Outcome::Succeeded)
-        && let Some(roles) = order.relation()
+        .filter(|_| outcome == ExamplePaymentOutcome::Succeeded)
+        && let Some(roles) = order.orders_table_mapping()
     {
         let rows: Vec<_> = operations()
             .filter_map(|one| Some((one, one.order.as_ref()?)))
             .collect();
-        let finished = Finished {
+        let finished = CompletedExampleRows {
             templater: &templater,
             table: &order.table,
             roles: &roles,
             rows,
         };
-        step.order = finished.order();
+        step.order = finished.order_assignments();
     }
     step
 }
 
 /// The outbox row that announces an operation's outcome.
-fn event_of<'e>(
-    operation: &Operation,
-    payments: &Relation,
-    examples: &'e Examples,
-    outcome: Outcome,
+fn find_outcome_outbox_event<'e>(
+    operation: &CompletedPaymentExample,
+    payments: &ProposedTableMapping,
+    examples: &'e PaymentOutcomeExamples,
+    outcome: ExamplePaymentOutcome,
 ) -> Option<&'e Row> {
     let id = row::column_text(operation.payment.as_ref()?, payments.column("id")?)?;
     let announces = |(column, value): (&String, &Value)| {
-        !senses(column).contains(&Some(S::Status))
+        !name_meanings(column).contains(&Some(S::Status))
             && value
                 .as_str()
-                .is_some_and(|text| !text.starts_with('{') && outcome.is_named_by(text))
+                .is_some_and(|text| !text.starts_with('{') && outcome.is_implied_by_name(text))
     };
     examples
         .events
@@ -278,24 +303,24 @@ fn event_of<'e>(
         .map(|(_, event)| event)
 }
 
-/// The finished rows of one table that have its most common shape.
-struct Finished<'a> {
-    templater: &'a Templater<'a>,
+/// One table's rows of completed payments, limited to those with the most common status, response code and JSON keys.
+struct CompletedExampleRows<'a> {
+    templater: &'a ValueTemplateBuilder<'a>,
     table: &'a Table,
-    roles: &'a Relation,
-    rows: Vec<(&'a Operation, &'a Row)>,
+    roles: &'a ProposedTableMapping,
+    rows: Vec<(&'a CompletedPaymentExample, &'a Row)>,
 }
 
-impl<'a> Finished<'a> {
+impl<'a> CompletedExampleRows<'a> {
     fn new(
-        templater: &'a Templater<'a>,
-        (table, roles): (&'a Table, &'a Relation),
-        rows: impl Iterator<Item = (&'a Operation, &'a Row)>,
+        templater: &'a ValueTemplateBuilder<'a>,
+        (table, roles): (&'a Table, &'a ProposedTableMapping),
+        rows: impl Iterator<Item = (&'a CompletedPaymentExample, &'a Row)>,
     ) -> Self {
-        let mut by_shape: BTreeMap<String, Vec<(&Operation, &Row)>> = BTreeMap::new();
+        let mut by_shape: BTreeMap<String, Vec<(&CompletedPaymentExample, &Row)>> = BTreeMap::new();
         for (operation, row) in rows {
             by_shape
-                .entry(shape(roles, row))
+                .entry(row_grouping_key(roles, row))
                 .or_default()
                 .push((operation, row));
         }
@@ -308,97 +333,109 @@ impl<'a> Finished<'a> {
         }
     }
 
-    fn assign(&self, value: impl Fn(&Column, Option<&str>) -> Option<Value>) -> Assignments {
+    fn build_assignments(
+        &self,
+        value: impl Fn(&Column, Option<&str>) -> Option<Value>,
+    ) -> Assignments {
         self.table
             .columns
             .iter()
             .filter(|column| !column.generated)
             .filter_map(|column| {
-                let value = value(column, self.roles.role_of(&column.name))?;
+                let value = value(column, self.roles.field_mapped_to_column(&column.name))?;
                 Some((column.name.clone(), value))
             })
             .collect()
     }
 
-    fn record(&self) -> Assignments {
-        self.assign(|column, role| match role {
-            Some("status") => Some(self.status(column, self.record_state())),
-            Some("recovery_point" | "response_code") => {
-                Some(self.first(column).cloned().unwrap_or(FILL_IN.into()))
+    fn idempotency_record_assignments(&self) -> Assignments {
+        self.build_assignments(|column, role| match role {
+            Some("status") => Some(self.final_status_value(column, self.final_idempotency_state())),
+            Some("recovery_point" | "response_code") => Some(
+                self.first_row_value(column)
+                    .cloned()
+                    .unwrap_or(FILL_IN_MARKER.into()),
+            ),
+            Some("response_body") => Some(self.value_template(column)),
+            Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
+            Some("payment_id") if self.templater.has_payments_table() => {
+                self.placeholder_unless_always_null(column, "{payment}")
             }
-            Some("response_body") => Some(self.template(column)),
-            Some("provider_ref") => self.unless_always_null(column, "{ref}"),
-            Some("payment_id") if self.templater.has_payments() => {
-                self.unless_always_null(column, "{payment}")
-            }
-            Some("payment_id") => self.unless_always_null(column, FILL_IN),
+            Some("payment_id") => self.placeholder_unless_always_null(column, FILL_IN_MARKER),
             Some("updated_at") => Some("{now}".into()),
             _ if self.roles.column("expires_at") == Some(&column.name)
                 && self.is_always_set(column) =>
             {
-                Some(self.template(column))
+                Some(self.value_template(column))
             }
             Some("lease_until" | "locked_at" | "lease_holder") if self.is_always_null(column) => {
                 Some("{null}".into())
             }
             Some("attempt") => None,
-            Some(_) | None => self.written_at_finish(Part::Record, column),
+            Some(_) | None => self.value_written_on_completion(OperationRowKind::Record, column),
         })
     }
 
-    /// A declined request is `done` unless the service has a status for it.
-    fn record_state(&self) -> &'static str {
+    /// Returns the state that a completed idempotency record gets. A declined request is `done` unless the service has
+    /// a failed status for such records.
+    fn final_idempotency_state(&self) -> &'static str {
         match self.templater.outcome {
-            Outcome::Failed if self.roles.get("failed").is_some() => "failed",
-            Outcome::Failed | Outcome::Succeeded => "done",
+            ExamplePaymentOutcome::Failed if self.roles.get("failed").is_some() => "failed",
+            ExamplePaymentOutcome::Failed | ExamplePaymentOutcome::Succeeded => "done",
         }
     }
 
-    fn updated_payment(&self) -> Assignments {
-        self.assign(|column, role| match role {
-            Some("status") => Some(self.status(column, self.templater.outcome.state())),
+    fn payment_update_assignments(&self) -> Assignments {
+        self.build_assignments(|column, role| match role {
+            Some("status") => {
+                Some(self.final_status_value(column, self.templater.outcome.mapped_state_name()))
+            }
             // `{ref}` is the id of the charge, and must not replace that of its Checkout Session.
-            _ if self.holds_sessions(column) => None,
-            Some("provider_ref") => self.unless_always_null(column, "{ref}"),
+            _ if self.holds_checkout_session_ids(column) => None,
+            Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
             None if self
                 .table
                 .ids
                 .first()
-                .is_some_and(|best| best.is_column() && best.column == column.name) =>
+                .is_some_and(|best| best.is_whole_column() && best.column == column.name) =>
             {
-                self.unless_always_null(column, "{ref}")
+                self.placeholder_unless_always_null(column, "{ref}")
             }
             Some("updated_at") => Some("{now}".into()),
-            Some(_) | None => self.written_at_finish(Part::Payment, column),
+            Some(_) | None => self.value_written_on_completion(OperationRowKind::Payment, column),
         })
     }
 
-    fn order(&self) -> Assignments {
+    fn order_assignments(&self) -> Assignments {
         if self.rows.is_empty() {
             return Vec::new();
         }
-        self.assign(|column, role| {
+        self.build_assignments(|column, role| {
             let is_changed = self
                 .templater
                 .changes
-                .of(Part::Order, &column.name)
-                .is_proven();
-            let name = senses(&column.name);
+                .for_column(OperationRowKind::Order, &column.name)
+                .is_confirmed_by_sampled_rows();
+            let name = name_meanings(&column.name);
             if role == Some("status") || (is_changed && name.last() == Some(&Some(S::Status))) {
-                self.first_paid_status(column)
+                self.paid_order_status(column)
             } else if name.contains(&Some(S::Updated))
-                && matches!(column.kind(), Kind::Instant | Kind::LocalTime)
+                && matches!(
+                    column.kind(),
+                    ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+                )
             {
                 Some("{now}".into())
             } else {
-                self.written_at_finish(Part::Order, column)
+                self.value_written_on_completion(OperationRowKind::Order, column)
             }
         })
     }
 
-    /// Paid orders move on, as to `shipped`. The status that payment gives them says so, or else is that of the newest one.
-    fn first_paid_status(&self, column: &Column) -> Option<Value> {
-        let mapped = self.roles.words("paid");
+    /// Returns the status that an order gets when it is paid. Paid orders move on, as to `shipped`, so this is a status
+    /// whose name says paid, or else that of the newest order.
+    fn paid_order_status(&self, column: &Column) -> Option<Value> {
+        let mapped = self.roles.mapped_values("paid");
         let is_mapped = |word: &&str| {
             self.roles.column("status") != Some(&column.name)
                 || mapped.iter().any(|paid| paid == word)
@@ -415,156 +452,192 @@ impl<'a> Finished<'a> {
                 .filter(|_| self.roles.column("status") == Some(&column.name)),
         );
         let says_paid = known.find(|word| {
-            words(word).iter().any(|part| part == "paid")
-                && marked(word) == Some(MappedState::Succeeded)
+            split_name_into_words(word)
+                .iter()
+                .any(|part| part == "paid")
+                && state_implied_by_name(word) == Some(MappedPaymentState::Succeeded)
         });
         let word = says_paid.or(seen.first().copied()).map(Value::from);
-        word.or_else(|| self.first(column).cloned())
+        word.or_else(|| self.first_row_value(column).cloned())
     }
 
-    /// The console fills in order, amount, currency, link and creation time by itself.
-    fn inserted_payment(&self) -> Assignments {
+    /// Returns the values of a new payment row, except for the order, amount, currency, link and creation time, which
+    /// the console fills in itself.
+    fn payment_insert_assignments(&self) -> Assignments {
         let is_link = |column: &Column| match self.roles.get("record").map(|link| &link.source) {
-            Some(Source::Parts(parts)) => parts
+            Some(ColumnRoleSource::Parts(parts)) => parts
                 .iter()
                 .any(|(role, columns)| role != "payment_id" && columns.contains(&column.name)),
             _ => false,
         };
-        self.assign(|column, role| match role {
-            Some("status") => Some(self.status(column, self.templater.outcome.state())),
-            Some("provider_ref") => self.unless_always_null(column, "{ref}"),
+        self.build_assignments(|column, role| match role {
+            Some("status") => {
+                Some(self.final_status_value(column, self.templater.outcome.mapped_state_name()))
+            }
+            Some("provider_ref") => self.placeholder_unless_always_null(column, "{ref}"),
             Some("order_id" | "amount" | "currency" | "created_at") => None,
             _ if is_link(column) || column.default.is_some() => None,
-            Some("id") => Some(new_id(column)),
-            _ => (column.required || self.is_always_set(column)).then(|| self.template(column)),
+            Some("id") => Some(new_id_placeholder(column)),
+            _ => {
+                (column.required || self.is_always_set(column)).then(|| self.value_template(column))
+            }
         })
     }
 
-    fn event(&self) -> Assignments {
+    fn outbox_event_assignments(&self) -> Assignments {
         if self.rows.is_empty() {
             return Vec::new();
         }
-        self.assign(|column, role| {
+        self.build_assignments(|column, role| {
             let must_be_named = column.required && column.default.is_none();
             // The example has been sent since it was written, so these columns no longer show their first values.
-            let tracks_delivery = senses(&column.name).iter().flatten().any(|sense| {
+            let tracks_delivery = name_meanings(&column.name).iter().flatten().any(|sense| {
                 [S::Sent, S::Processed, S::Status, S::Attempt, S::Lock].contains(sense)
             });
-            let has_content = matches!(column.kind(), Kind::Text | Kind::Enum | Kind::Json);
+            let has_content = matches!(
+                column.kind(),
+                ColumnTypeKind::Text | ColumnTypeKind::Enum | ColumnTypeKind::Json
+            );
             match role {
-                Some("id") => must_be_named.then(|| new_id(column)),
-                _ if tracks_delivery => must_be_named.then(|| FILL_IN.into()),
+                Some("id") => must_be_named.then(|| new_id_placeholder(column)),
+                _ if tracks_delivery => must_be_named.then(|| FILL_IN_MARKER.into()),
                 _ if column.default.is_some() && !has_content => None,
-                _ => self.is_always_set(column).then(|| self.template(column)),
+                _ => self
+                    .is_always_set(column)
+                    .then(|| self.value_template(column)),
             }
         })
     }
 
-    /// The value of a column, if the service sets it when it finishes.
-    fn written_at_finish(&self, part: Part, column: &Column) -> Option<Value> {
+    /// Returns the value to write to a column, if the service sets that column when it completes a payment.
+    fn value_written_on_completion(
+        &self,
+        part: OperationRowKind,
+        column: &Column,
+    ) -> Option<Value> {
         let outcome = self.templater.outcome;
-        let name = senses(&column.name);
-        let is_time = matches!(column.kind(), Kind::Instant | Kind::LocalTime);
-        let name_says_so = outcome.is_named_by(&column.name)
+        let name = name_meanings(&column.name);
+        let is_time = matches!(
+            column.kind(),
+            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+        );
+        let name_says_so = outcome.is_implied_by_name(&column.name)
             || is_time && name.contains(&Some(S::Processed))
             || name.contains(&Some(S::Response))
-            || outcome == Outcome::Failed && name.contains(&Some(S::Reason));
-        match self.templater.changes.of(part, &column.name) {
-            Change::Set { before } if before.is_i64() && is_counter(&column.name) => {
-                Some(sql::expression(&format!("{} + 1", column.written)))
+            || outcome == ExamplePaymentOutcome::Failed && name.contains(&Some(S::Reason));
+        match self.templater.changes.for_column(part, &column.name) {
+            ColumnChangeOnCompletion::Set { before }
+                if before.is_i64() && is_version_counter_name(&column.name) =>
+            {
+                Some(sql::sql_expression_value(&format!(
+                    "{} + 1",
+                    column.written
+                )))
             }
-            Change::Set { .. } | Change::Moved { .. } => Some(self.template(column)),
-            Change::Keys(keys) => {
-                let changed =
-                    self.templater
-                        .changed_keys(&[&column.name], keys, &self.samples(column));
-                Some(if self.is_merged(part, column) {
+            ColumnChangeOnCompletion::Set { .. } | ColumnChangeOnCompletion::Moved { .. } => {
+                Some(self.value_template(column))
+            }
+            ColumnChangeOnCompletion::Keys(keys) => {
+                let changed = self.templater.template_for_changed_keys(
+                    &[&column.name],
+                    keys,
+                    &self.column_samples(column),
+                );
+                Some(if self.is_merged_json_column(part, column) {
                     changed
                 } else {
-                    sql::expression(&format!(
+                    sql::sql_expression_value(&format!(
                         "{}::jsonb || {}",
                         column.written,
-                        sql::document(&changed)
+                        sql::jsonb_argument_sql(&changed)
                     ))
                 })
             }
-            Change::Unclear => {
-                (name_says_so && self.is_always_set(column)).then(|| self.template(column))
+            ColumnChangeOnCompletion::Unclear => {
+                (name_says_so && self.is_always_set(column)).then(|| self.value_template(column))
             }
-            Change::Kept => None,
+            ColumnChangeOnCompletion::Kept => None,
         }
     }
 
-    /// Whether `[finish]` sets the keys of a document in this column, and keeps its others.
-    fn is_merged(&self, part: Part, column: &Column) -> bool {
+    /// Whether a resume sets only some keys of the JSON document in this column, and keeps the others.
+    fn is_merged_json_column(&self, part: OperationRowKind, column: &Column) -> bool {
         let is_read_in_part = self.roles.entries.iter().any(
-            |entry| matches!(&entry.source, Source::Sql(sql) if sql.contains(&column.written)),
+            |entry| matches!(&entry.source, ColumnRoleSource::Sql(sql) if sql.contains(&column.written)),
         );
-        is_read_in_part || (part != Part::Record && column.kind() == Kind::Json)
+        is_read_in_part
+            || (part != OperationRowKind::Record && column.kind() == ColumnTypeKind::Json)
     }
 
-    /// The status of the examples, or without any, the mapping's only word for the state.
-    fn status(&self, column: &Column, state: &str) -> Value {
-        match (self.first(column), self.roles.words(state)) {
+    /// Returns the status of the example rows or, without examples, the only status value that is mapped to the state.
+    fn final_status_value(&self, column: &Column, state: &str) -> Value {
+        match (
+            self.first_row_value(column),
+            self.roles.mapped_values(state),
+        ) {
             (Some(value), _) => value.clone(),
             (None, [word]) => word.as_str().into(),
-            (None, _) => FILL_IN.into(),
+            (None, _) => FILL_IN_MARKER.into(),
         }
     }
 
-    fn holds_sessions(&self, column: &Column) -> bool {
+    fn holds_checkout_session_ids(&self, column: &Column) -> bool {
         let mut places = self.table.ids.iter();
-        places
-            .any(|place| place.is_column() && place.column == column.name && place.holds_sessions())
+        places.any(|place| {
+            place.is_whole_column()
+                && place.column == column.name
+                && place.holds_only_checkout_sessions()
+        })
     }
 
-    fn first(&self, column: &Column) -> Option<&Value> {
+    fn first_row_value(&self, column: &Column) -> Option<&Value> {
         let (_, row) = self.rows.first()?;
         row.get(&column.name).filter(|value| !value.is_null())
     }
 
     fn is_always_null(&self, column: &Column) -> bool {
         let mut rows = self.rows.iter();
-        !self.rows.is_empty() && rows.all(|(_, row)| row::is_null(row, &column.name))
+        !self.rows.is_empty() && rows.all(|(_, row)| row::is_column_null(row, &column.name))
     }
 
     fn is_always_set(&self, column: &Column) -> bool {
         let mut rows = self.rows.iter();
-        !self.rows.is_empty() && rows.all(|(_, row)| !row::is_null(row, &column.name))
+        !self.rows.is_empty() && rows.all(|(_, row)| !row::is_column_null(row, &column.name))
     }
 
-    fn unless_always_null(&self, column: &Column, placeholder: &str) -> Option<Value> {
+    fn placeholder_unless_always_null(&self, column: &Column, placeholder: &str) -> Option<Value> {
         (!self.is_always_null(column)).then(|| placeholder.into())
     }
 
-    fn samples(&self, column: &Column) -> Vec<Sample<'a>> {
-        let sample = |(operation, row): &(&'a Operation, &'a Row)| Sample {
+    fn column_samples(&self, column: &Column) -> Vec<ExampleValue<'a>> {
+        let sample = |(operation, row): &(&'a CompletedPaymentExample, &'a Row)| ExampleValue {
             operation,
             value: row.get(&column.name).cloned().unwrap_or_default(),
         };
         self.rows.iter().map(sample).collect()
     }
 
-    fn template(&self, column: &Column) -> Value {
-        self.templater.column(column, &self.samples(column))
+    fn value_template(&self, column: &Column) -> Value {
+        self.templater
+            .template_for_column(column, &self.column_samples(column))
     }
 }
 
-/// Rows have the same shape when their status, response code and the keys of their JSON documents are the same.
-fn shape(roles: &Relation, row: &Row) -> String {
+/// Returns a key that groups rows with the same status, response code and JSON keys.
+fn row_grouping_key(roles: &ProposedTableMapping, row: &Row) -> String {
     let words = ["status", "recovery_point", "response_code"]
         .map(|role| roles.column(role).and_then(|column| row.get(column)));
     let keys: Vec<_> = row
         .values()
-        .flat_map(|value| row::paths(&decoded(value)))
+        .flat_map(|value| row::json_leaf_paths(&decoded_or_original(value)))
         .collect();
     format!("{words:?} {keys:?}")
 }
 
-fn new_id(column: &Column) -> Value {
-    if column.kind() == Kind::Uuid {
+fn new_id_placeholder(column: &Column) -> Value {
+    if column.kind() == ColumnTypeKind::Uuid {
         "{uuid}".into()
     } else {
-        FILL_IN.into()
+        FILL_IN_MARKER.into()
     }
 }

@@ -4,45 +4,51 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::catalogue::{Column, Kind, Table, literal};
-use super::proposal::KEY_EXPRESSION;
-use super::values::Values;
+use super::catalogue::{Column, ColumnTypeKind, Table, quote_sql_literal};
+use super::proposal::IDEMPOTENCY_KEY_SQL_FIELD;
+use super::values::SampledRowValues;
 use super::{Certainty, Discovery, Inspector};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// The number of recent payments that are compared.
-const PAYMENTS: usize = 50;
+/// The number of recent payments whose idempotency keys are compared with those of the idempotency records.
+const COMPARED_PAYMENT_COUNT: usize = 50;
 
-/// The number of recent records that are compared. Other routes of the service write records too.
-const RECORDS: usize = 5_000;
+/// The number of recent idempotency records that are compared with the payments. Other routes of the service write such
+/// records too.
+const COMPARED_IDEMPOTENCY_KEY_COUNT: usize = 5_000;
 
-/// A shorter value may be part of a key by chance.
-const SHORTEST_PART: usize = 3;
+/// The minimum length of a value that counts as part of an idempotency key. A shorter one may occur in a key by chance.
+const MIN_KEY_PART_LENGTH: usize = 3;
 
-/// What the rows say about a link.
+/// The result of comparing the payments' idempotency keys with the keys of the records.
 #[derive(Debug, PartialEq, Eq)]
-enum KeyMatch {
-    /// The keys are equal, or there are no rows to compare.
+enum IdempotencyKeyMatch {
+    /// The payments and the idempotency records have equal keys, or there are no rows to compare.
     AsProposed,
-    /// This expression over the payment gives the record's key.
+    /// This SQL expression over the payment row gives the idempotency record's key.
     Built(String),
     Nothing,
 }
 
 impl Inspector<'_> {
-    /// Corrects the link, or marks it as unsure if it matches no row. Returns whether it does match.
-    pub(super) async fn check_key_link(&self, found: &mut Discovery) -> bool {
-        let result = self.match_keys(found).await;
+    /// Checks the proposed link from payments to idempotency records against the rows. Corrects it, or marks it as
+    /// unsure if it matches no row, and returns whether it matches.
+    pub(super) async fn verify_idempotency_key_link(&self, found: &mut Discovery) -> bool {
+        let result = self.compare_idempotency_keys(found).await;
         let Some(payments) = &mut found.proposal.payments else {
             return true;
         };
-        match result.unwrap_or(KeyMatch::AsProposed) {
-            KeyMatch::AsProposed => {}
-            KeyMatch::Built(sql) => {
-                payments.set(KEY_EXPRESSION, Source::Sql(sql), Certainty::Sure);
-                payments.confirm("record");
+        match result.unwrap_or(IdempotencyKeyMatch::AsProposed) {
+            IdempotencyKeyMatch::AsProposed => {}
+            IdempotencyKeyMatch::Built(sql) => {
+                payments.set(
+                    IDEMPOTENCY_KEY_SQL_FIELD,
+                    ColumnRoleSource::Sql(sql),
+                    Certainty::Sure,
+                );
+                payments.mark_field_certain("record");
             }
-            KeyMatch::Nothing => {
+            IdempotencyKeyMatch::Nothing => {
                 if let Some(link) = payments.remove("record") {
                     payments.set("record", link.source, Certainty::Unsure);
                 }
@@ -52,32 +58,44 @@ impl Inspector<'_> {
         true
     }
 
-    async fn match_keys(&self, found: &Discovery) -> Option<KeyMatch> {
-        let (table, payments) = found.payments()?;
-        let (record_table, records) = found.separate_records()?;
-        let own = table.column(payments.get("record")?.part("key")?.first()?)?;
-        let stored = [records.sql(record_table, "key")?];
+    async fn compare_idempotency_keys(&self, found: &Discovery) -> Option<IdempotencyKeyMatch> {
+        let (table, payments) = found.mapped_payments_table()?;
+        let (record_table, records) = found.separate_idempotency_table()?;
+        let own = table.column(payments.get("record")?.named_part("key")?.first()?)?;
+        let stored = [records.mapped_field_sql(record_table, "key")?];
         let stored = self
-            .read_values(record_table, &stored, "true", RECORDS)
+            .read_expression_values(
+                record_table,
+                &stored,
+                "true",
+                COMPARED_IDEMPOTENCY_KEY_COUNT,
+            )
             .await;
         let stored: BTreeSet<&str> = stored.iter().filter_map(|row| row.get(0)).collect();
-        let parts = parts(table, own);
+        let parts = key_part_expressions(table, own);
         let has_key = format!("{} <> ''", own.text_sql());
-        let rows = self.read_values(table, &parts, &has_key, PAYMENTS).await;
-        Some(learn(&parts, &rows, &stored))
+        let rows = self
+            .read_expression_values(table, &parts, &has_key, COMPARED_PAYMENT_COUNT)
+            .await;
+        Some(infer_key_expression(&parts, &rows, &stored))
     }
 }
 
-/// The number of [`parts`] that are forms of the payment's key. The first is the key itself.
-const FORMS: usize = 3;
+/// The number of [`key_part_expressions`] that are the payment's idempotency key or a hash of it. The first is the key
+/// itself.
+const PLAIN_AND_HASHED_KEY_COUNT: usize = 3;
 
-/// The expressions of which a record's key may consist.
-fn parts(table: &Table, key: &Column) -> Vec<String> {
+/// Returns the SQL expressions over a payment from which an idempotency record's key may be built.
+fn key_part_expressions(table: &Table, key: &Column) -> Vec<String> {
     let text = key.text_sql();
     let others = table.columns.iter().filter(|column| {
-        column.name != key.name && matches!(column.kind(), Kind::Text | Kind::Whole | Kind::Uuid)
+        column.name != key.name
+            && matches!(
+                column.kind(),
+                ColumnTypeKind::Text | ColumnTypeKind::Whole | ColumnTypeKind::Uuid
+            )
     });
-    let forms: [String; FORMS] = [
+    let forms: [String; PLAIN_AND_HASHED_KEY_COUNT] = [
         text.clone(),
         format!("encode(sha256(convert_to({text}, 'UTF8')), 'hex')"),
         format!("md5({text})"),
@@ -88,16 +106,20 @@ fn parts(table: &Table, key: &Column) -> Vec<String> {
         .collect()
 }
 
-fn learn(parts: &[String], payments: &[Values], stored: &BTreeSet<&str>) -> KeyMatch {
-    let is_equal = |row: &Values| row.get(0).is_some_and(|key| stored.contains(key));
+fn infer_key_expression(
+    parts: &[String],
+    payments: &[SampledRowValues],
+    stored: &BTreeSet<&str>,
+) -> IdempotencyKeyMatch {
+    let is_equal = |row: &SampledRowValues| row.get(0).is_some_and(|key| stored.contains(key));
     if payments.is_empty() || stored.is_empty() || payments.iter().any(is_equal) {
-        return KeyMatch::AsProposed;
+        return IdempotencyKeyMatch::AsProposed;
     }
     let mut votes: BTreeMap<String, usize> = BTreeMap::new();
     for row in payments {
         let own: BTreeSet<String> = stored
             .iter()
-            .flat_map(|key| expressions(parts, row, key))
+            .flat_map(|key| expressions_giving_stored_key(parts, row, key))
             .collect();
         for sql in own {
             *votes.entry(sql).or_default() += 1;
@@ -109,22 +131,28 @@ fn learn(parts: &[String], payments: &[Values], stored: &BTreeSet<&str>) -> KeyM
         .into_iter()
         .max_by_key(|(sql, count)| (*count, sql.matches("||").count()));
     match best {
-        Some((sql, count)) if count * 2 > payments.len().min(stored.len()) => KeyMatch::Built(sql),
-        Some(_) | None => KeyMatch::Nothing,
+        Some((sql, count)) if count * 2 > payments.len().min(stored.len()) => {
+            IdempotencyKeyMatch::Built(sql)
+        }
+        Some(_) | None => IdempotencyKeyMatch::Nothing,
     }
 }
 
-/// The expressions that give this stored key for one payment.
-fn expressions(parts: &[String], row: &Values, stored: &str) -> Vec<String> {
+/// Returns the SQL expressions that produce this stored idempotency key from one payment's values.
+fn expressions_giving_stored_key(
+    parts: &[String],
+    row: &SampledRowValues,
+    stored: &str,
+) -> Vec<String> {
     let mut found = Vec::new();
-    for (nth, form) in parts.iter().enumerate().take(FORMS) {
+    for (nth, form) in parts.iter().enumerate().take(PLAIN_AND_HASHED_KEY_COUNT) {
         let Some(value) = row.get(nth) else { continue };
         for (position, _) in stored.match_indices(value) {
             let (before, rest) = stored.split_at(position);
             let after = rest.strip_prefix(value).unwrap_or_default();
             let is_apart = !before.ends_with(char::is_alphanumeric)
                 && !after.starts_with(char::is_alphanumeric);
-            if !is_apart && value.len() < SHORTEST_PART {
+            if !is_apart && value.len() < MIN_KEY_PART_LENGTH {
                 continue;
             }
             let join = |of: &dyn Fn(&str) -> Vec<String>| {
@@ -132,23 +160,24 @@ fn expressions(parts: &[String], row: &Values, stored: &str) -> Vec<String> {
                     .concat()
                     .join(" || ")
             };
-            found.push(join(&constant));
-            found.push(join(&|text| with_column(text, parts, row)));
+            found.push(join(&literal_key_parts));
+            found.push(join(&|text| key_parts_using_columns(text, parts, row)));
         }
     }
     found
 }
 
-fn constant(text: &str) -> Vec<String> {
-    Vec::from_iter((!text.is_empty()).then(|| literal(text)))
+fn literal_key_parts(text: &str) -> Vec<String> {
+    Vec::from_iter((!text.is_empty()).then(|| quote_sql_literal(text)))
 }
 
-/// Writes a text with the longest value of the payment in it, such as its tenant, as that column.
-fn with_column(text: &str, parts: &[String], row: &Values) -> Vec<String> {
+/// Splits a text into SQL parts, replacing the longest of the payment's values that it contains, such as the tenant,
+/// with that value's column.
+fn key_parts_using_columns(text: &str, parts: &[String], row: &SampledRowValues) -> Vec<String> {
     let places = parts
         .iter()
         .enumerate()
-        .skip(FORMS)
+        .skip(PLAIN_AND_HASHED_KEY_COUNT)
         .filter_map(|(nth, sql)| {
             let value = row.get(nth)?;
             let (before, after) = text.split_once(value)?;
@@ -158,12 +187,12 @@ fn with_column(text: &str, parts: &[String], row: &Values) -> Vec<String> {
         });
     match places.max_by_key(|(length, ..)| *length) {
         Some((_, before, sql, after)) => [
-            with_column(before, parts, row),
+            key_parts_using_columns(before, parts, row),
             vec![sql.clone()],
-            with_column(after, parts, row),
+            key_parts_using_columns(after, parts, row),
         ]
         .concat(),
-        None => constant(text),
+        None => literal_key_parts(text),
     }
 }
 
@@ -171,15 +200,15 @@ fn with_column(text: &str, parts: &[String], row: &Values) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn learned(stored: &[&str]) -> KeyMatch {
+    fn learned(stored: &[&str]) -> IdempotencyKeyMatch {
         let parts = ["key", "sha", "md5", "tenant"].map(str::to_owned);
         let rows = [
             ["k1", "aaa1", "bbb1", "7"],
             ["k2", "aaa2", "bbb2", "8"],
             ["k3", "aaa3", "bbb3", "9"],
         ];
-        let rows = rows.map(|row| Values::of(&row));
-        learn(&parts, &rows, &stored.iter().copied().collect())
+        let rows = rows.map(|row| SampledRowValues::from_texts(&row));
+        infer_key_expression(&parts, &rows, &stored.iter().copied().collect())
     }
 
     #[test]
@@ -195,14 +224,17 @@ mod tests {
             ),
             (["idem:aaa1", "idem:aaa2", "idem:aaa3"], "'idem:' || sha"),
         ] {
-            assert_eq!(learned(&stored), KeyMatch::Built(sql.to_owned()));
+            assert_eq!(learned(&stored), IdempotencyKeyMatch::Built(sql.to_owned()));
         }
     }
 
     #[test]
     fn keys_that_share_no_rule_are_no_link() {
-        assert_eq!(learned(&["k1", "other"]), KeyMatch::AsProposed);
-        assert_eq!(learned(&["ann:k1", "bob:k2", "cy:k3"]), KeyMatch::Nothing);
-        assert_eq!(learned(&["x", "y"]), KeyMatch::Nothing);
+        assert_eq!(learned(&["k1", "other"]), IdempotencyKeyMatch::AsProposed);
+        assert_eq!(
+            learned(&["ann:k1", "bob:k2", "cy:k3"]),
+            IdempotencyKeyMatch::Nothing
+        );
+        assert_eq!(learned(&["x", "y"]), IdempotencyKeyMatch::Nothing);
     }
 }

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Discovery;
 use super::Inspector;
-use super::catalogue::literal;
+use super::catalogue::quote_sql_literal;
 use super::evidence::Certainty;
 use super::proposal::Proposal;
 use super::provider_ids::is_provider_id;
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// The number of ids that are compared with the providers' forms.
-pub(super) const SAMPLED_IDS: usize = 20;
+/// The number of stored provider ids that are compared with the id formats of the known providers.
+pub(super) const SAMPLED_ID_COUNT: usize = 20;
 
 /// Each built-in adapter with the text that its provider's names contain. The wallets come last,
 /// because a name such as `mollie_paypal` means a wallet that is paid through another provider.
@@ -34,19 +34,23 @@ pub const KNOWN_PROVIDERS: &[(&str, &str)] = &[
     ("momo", "momo"),
 ];
 
-/// A name with one of these is another provider's, whatever else it contains. MTN's wallet is also called MoMo.
-const OTHERS: &[&str] = &["stripe", "adyen", "braintree", "mtn", "squarespace"];
+/// A name that contains one of these belongs to another provider, whatever else it contains. MTN's wallet is also
+/// called MoMo.
+const EXCLUDED_PROVIDER_NAMES: &[&str] = &["stripe", "adyen", "braintree", "mtn", "squarespace"];
 
-fn by_name(name: &str) -> Option<&'static str> {
+fn adapter_for_provider_name(name: &str) -> Option<&'static str> {
     let mut name = name.to_ascii_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric());
     let mut known = KNOWN_PROVIDERS.iter();
     let (adapter, _) = known.find(|(_, part)| name.contains(part))?;
-    (!OTHERS.iter().any(|other| name.contains(other))).then_some(*adapter)
+    (!EXCLUDED_PROVIDER_NAMES
+        .iter()
+        .any(|other| name.contains(other)))
+    .then_some(*adapter)
 }
 
-/// The provider whose ids have this form. Plain numbers and UUIDs show nothing.
-fn by_id(id: &str) -> Option<&'static str> {
+/// Returns the adapter of the provider whose ids have this format. Plain numbers and UUIDs identify no provider.
+fn adapter_for_id_format(id: &str) -> Option<&'static str> {
     let is_upper = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit();
     let has_upper = |text: &str| text.bytes().any(|b| b.is_ascii_uppercase());
     let is_word = |text: &str| text.bytes().all(|b| b.is_ascii_alphanumeric());
@@ -72,8 +76,11 @@ fn by_id(id: &str) -> Option<&'static str> {
 }
 
 /// The provider of most of these ids.
-fn by_ids(ids: &[String]) -> Option<&'static str> {
-    let found: Vec<&str> = ids.iter().filter_map(|id| by_id(id)).collect();
+fn adapter_for_majority_of_ids(ids: &[String]) -> Option<&'static str> {
+    let found: Vec<&str> = ids
+        .iter()
+        .filter_map(|id| adapter_for_id_format(id))
+        .collect();
     let count = |adapter: &str| found.iter().filter(|one| **one == adapter).count();
     let mut adapters = found.iter().copied();
     adapters.find(|adapter| count(adapter).saturating_mul(2) > ids.len())
@@ -81,37 +88,39 @@ fn by_ids(ids: &[String]) -> Option<&'static str> {
 
 /// The provider of the rows that have this method and these ids. The ids decide, because `paypal`
 /// may be a method at another provider.
-pub(super) fn recognise(name: &str, ids: &[String]) -> Option<&'static str> {
+pub(super) fn recognise_provider(name: &str, ids: &[String]) -> Option<&'static str> {
     if ids.iter().any(|id| is_provider_id(id)) {
         return None;
     }
     // PayPal's ids have no prefix, so they count for less than a name.
-    let by_form = by_ids(ids);
+    let by_form = adapter_for_majority_of_ids(ids);
     let by_prefix = by_form.filter(|adapter| *adapter != "paypal");
-    by_prefix.or_else(|| by_name(name)).or(by_form)
+    by_prefix
+        .or_else(|| adapter_for_provider_name(name))
+        .or(by_form)
 }
 
 impl Inspector<'_> {
     /// Recognises the provider of a table that has no provider column.
-    pub(super) async fn find_only_provider(&self, found: &Discovery) -> Option<&'static str> {
-        let (table, payments) = found.payments()?;
-        let id = payments.sql(table, "provider_ref")?;
+    pub(super) async fn detect_sole_provider(&self, found: &Discovery) -> Option<&'static str> {
+        let (table, payments) = found.mapped_payments_table()?;
+        let id = payments.mapped_field_sql(table, "provider_ref")?;
         let has_value = format!("({id})::text <> ''");
         let rows = self
-            .read_values(table, &[id], &has_value, SAMPLED_IDS)
+            .read_expression_values(table, &[id], &has_value, SAMPLED_ID_COUNT)
             .await;
         let ids = rows.iter().filter_map(|row| row.get(0).map(str::to_owned));
         let column = payments.column("provider_ref").unwrap_or_default();
-        recognise(column, &ids.collect::<Vec<_>>())
+        recognise_provider(column, &ids.collect::<Vec<_>>())
     }
 }
 
 impl Discovery {
     /// The built-in adapters, other than Stripe's, of the providers that the payments seem to go to.
-    pub fn known_providers(&self) -> BTreeSet<&'static str> {
+    pub fn detected_provider_adapters(&self) -> BTreeSet<&'static str> {
         let methods = self.related.methods.iter();
         let of_methods =
-            methods.flat_map(|methods| methods.recognised().map(|(_, adapter)| adapter));
+            methods.flat_map(|methods| methods.methods_with_adapters().map(|(_, adapter)| adapter));
         of_methods.chain(self.related.only_provider).collect()
     }
 
@@ -119,7 +128,7 @@ impl Discovery {
     ///
     /// `main` is the provider for which the mapping was made, and keeps its rows. `section` returns
     /// the section for an adapter and a method's name.
-    pub fn name_providers(
+    pub fn assign_provider_section_names(
         &self,
         mapping: &mut Proposal,
         main: Option<&str>,
@@ -129,35 +138,42 @@ impl Discovery {
             return;
         };
         let taken = main
-            .map(|main| methods.of_provider(main))
+            .map(|main| methods.methods_of_provider(main))
             .unwrap_or_default();
         let mut renamed: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for (name, adapter) in methods.recognised() {
+        for (name, adapter) in methods.methods_with_adapters() {
             let section = section(adapter, name);
             if section != name && !taken.contains(name) && !name.contains('\\') {
-                renamed.entry(section).or_default().push(literal(name));
+                renamed
+                    .entry(section)
+                    .or_default()
+                    .push(quote_sql_literal(name));
             }
         }
         let name = methods.name_sql();
         let otherwise = match payments.get("provider").map(|entry| &entry.source) {
-            Some(Source::Sql(sql)) => sql.as_str(),
+            Some(ColumnRoleSource::Sql(sql)) => sql.as_str(),
             // The column may be a foreign key, in which case its own values name nothing.
-            Some(Source::One(_)) if !renamed.is_empty() || methods.is_in_parent() => name,
+            Some(ColumnRoleSource::One(_))
+                if !renamed.is_empty() || methods.is_read_from_parent_table() =>
+            {
+                name
+            }
             Some(_) | None => return,
         };
         let branches = renamed.iter().map(|(section, names)| {
             format!(
                 "WHEN {name} IN ({}) THEN {}",
                 names.join(", "),
-                literal(section)
+                quote_sql_literal(section)
             )
         });
         let sql = match branches.collect::<Vec<_>>().join(" ").as_str() {
-            "" if methods.recognised().next().is_none() => return,
+            "" if methods.methods_with_adapters().next().is_none() => return,
             "" => otherwise.to_owned(),
             branches => format!("CASE {branches} ELSE {otherwise} END"),
         };
-        payments.set("provider", Source::Sql(sql), Certainty::Sure);
+        payments.set("provider", ColumnRoleSource::Sql(sql), Certainty::Sure);
     }
 }
 
@@ -190,7 +206,11 @@ mod tests {
             ("ref", "tr_1MiN3gLkdIwHu7ixNCZvFdgA", None),
             ("ref", "12345678901234567", None),
         ] {
-            assert_eq!(recognise(name, &[id.to_owned()]), expected, "{name} {id}");
+            assert_eq!(
+                recognise_provider(name, &[id.to_owned()]),
+                expected,
+                "{name} {id}"
+            );
         }
     }
 }

@@ -2,52 +2,53 @@
 
 use std::collections::BTreeSet;
 
-use payments::calibration::learn_link;
+use payments::calibration::detect_field_holding_our_id;
 use payments::evidence::{Mode, Observed};
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::links::{LinkColumn, LinkFields, LinkTarget, Links};
+use payments::links::{ChargeLinkColumn, ChargeMetadataFields, LinkedIdKind, Links};
 use payments::money::Money;
 
 use super::Inspector;
 use super::catalogue::Column;
 use super::evidence::Certainty::{Sure, Unsure};
-use super::field::{self, Field};
-use super::lexicon::Sense as S;
-use super::names::senses;
-use super::order::Joins;
+use super::field::{self, DirectOrJoinedColumn};
+use super::lexicon::WordMeaning as S;
+use super::names::name_meanings;
+use super::order::PaymentJoinPolicy;
 use super::provider_ids::is_provider_id;
-use super::values::Values;
+use super::values::SampledRowValues;
 use super::{Discovery, identity};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// How many paid rows are read, and how many of them the provider is asked about.
-const READ: usize = 200;
-const ASKED: usize = 5;
+/// The number of paid rows that are read. The provider is asked about only a few of them.
+const PAID_ROWS_TO_READ: usize = 200;
+const MAX_PROVIDER_LOOKUPS: usize = 5;
 
-/// The positions of the first values of a sampled row. The candidates follow them.
-const PROVIDER_REF: usize = 0;
-const AMOUNT: usize = 1;
-const ORDER: usize = 2;
-const CANDIDATES: usize = 3;
+/// The position of the provider's charge id in a sampled row. The amount, the order id and the link candidates follow
+/// it.
+const PROVIDER_REF_POSITION: usize = 0;
+const AMOUNT_POSITION: usize = 1;
+const ORDER_POSITION: usize = 2;
+const FIRST_LINK_CANDIDATE_POSITION: usize = 3;
 
 /// A value of a payment or its order that the provider may know.
-enum Candidate {
-    /// It has its role already.
-    Mapped(LinkColumn),
-    /// It would become `reference`.
+enum ChargeLinkCandidate {
+    /// A column that is already in the table mapping.
+    Mapped(ChargeLinkColumn),
+    /// A column of the payment that would be mapped as `reference`.
     PaymentToken(Column),
-    /// It would become the order's code or its id.
+    /// A column of the order that would be mapped as the order's code or id.
     OrderToken(Column),
-    /// It would become `provider_account`.
-    Account(Source),
+    /// A value that would be mapped as `provider_account`.
+    Account(ColumnRoleSource),
 }
 
-impl Candidate {
-    fn target(&self) -> Option<LinkTarget> {
+impl ChargeLinkCandidate {
+    fn link_target(&self) -> Option<LinkedIdKind> {
         match self {
-            Self::Mapped(column) => Some(column.target()),
-            Self::PaymentToken(_) => Some(LinkTarget::Payment),
-            Self::OrderToken(_) => Some(LinkTarget::Order),
+            Self::Mapped(column) => Some(column.linked_id_kind()),
+            Self::PaymentToken(_) => Some(LinkedIdKind::Payment),
+            Self::OrderToken(_) => Some(LinkedIdKind::Order),
             Self::Account(_) => None,
         }
     }
@@ -56,8 +57,8 @@ impl Candidate {
 /// Recent paid payments of different orders. Their values do not leave `discover`, except for the provider's own ids.
 #[derive(Default)]
 pub struct PaidSample {
-    candidates: Vec<Candidate>,
-    rows: Vec<Values>,
+    candidates: Vec<ChargeLinkCandidate>,
+    rows: Vec<SampledRowValues>,
 }
 
 /// One payment to ask the provider about.
@@ -70,30 +71,31 @@ pub struct PaidPayment {
 /// The provider's charge for a sampled payment.
 pub struct FoundCharge {
     pub charge: Observed,
-    pub fields: LinkFields,
-    /// The connected account on which it was found.
+    pub fields: ChargeMetadataFields,
+    /// The connected account on which the charge was found.
     pub account: Option<ProviderAccount>,
 }
 
-/// What the comparison showed. Roles that follow from it are set in the proposal.
+/// What comparing paid payment rows with the provider's charges showed. Column mappings that follow from it are set in
+/// the proposal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Learned {
+pub struct ChargeComparisonFindings {
     pub links: Links,
     pub mode: Option<Mode>,
-    /// The unit under which the amounts agree.
+    /// The unit, minor or major, in which the stored amounts equal those of the provider's charges.
     pub amount_unit: Option<&'static str>,
 }
 
 impl PaidSample {
-    pub fn payments(&self) -> Vec<PaidPayment> {
-        let payment = |row: &Values| {
+    pub fn payments_to_look_up(&self) -> Vec<PaidPayment> {
+        let payment = |row: &SampledRowValues| {
             let accounts = self
-                .candidates()
-                .filter(|(_, candidate)| candidate.target().is_none())
+                .indexed_link_candidates()
+                .filter(|(_, candidate)| candidate.link_target().is_none())
                 .filter_map(|(position, _)| row.get(position))
                 .filter(|value| value.starts_with("acct_"));
             PaidPayment {
-                provider_ref: ProviderRef::new(row.get(PROVIDER_REF).unwrap_or_default()),
+                provider_ref: ProviderRef::new(row.get(PROVIDER_REF_POSITION).unwrap_or_default()),
                 accounts: accounts
                     .collect::<BTreeSet<_>>()
                     .into_iter()
@@ -104,43 +106,44 @@ impl PaidSample {
         self.rows.iter().map(payment).collect()
     }
 
-    /// Each candidate with its position in a row.
-    fn candidates(&self) -> impl Iterator<Item = (usize, &Candidate)> {
-        (CANDIDATES..).zip(&self.candidates)
+    /// Returns each value that may link a payment to its charge, with its position in a sampled row.
+    fn indexed_link_candidates(&self) -> impl Iterator<Item = (usize, &ChargeLinkCandidate)> {
+        (FIRST_LINK_CANDIDATE_POSITION..).zip(&self.candidates)
     }
 }
 
 impl Inspector<'_> {
-    pub async fn sample_paid(&self, found: &Discovery) -> PaidSample {
-        let Some((table, payments)) = found.payments() else {
+    pub async fn sample_paid_payments(&self, found: &Discovery) -> PaidSample {
+        let Some((table, payments)) = found.mapped_payments_table() else {
             return PaidSample::default();
         };
         let (Some(provider_ref), Some(is_paid)) = (
-            payments.sql(table, "provider_ref"),
-            payments.condition(table, &["succeeded"]),
+            payments.mapped_field_sql(table, "provider_ref"),
+            payments.sql_condition_for_states(table, &["succeeded"]),
         ) else {
             return PaidSample::default();
         };
         let mut expressions: Vec<String> = ["provider_ref", "amount", "order_id"]
             .map(|role| {
                 payments
-                    .sql(table, role)
+                    .mapped_field_sql(table, role)
                     .unwrap_or_else(|| "NULL".to_owned())
             })
             .into();
-        let (candidates, their_sql): (Vec<_>, Vec<_>) = found.link_candidates().into_iter().unzip();
+        let (candidates, their_sql): (Vec<_>, Vec<_>) =
+            found.charge_link_candidates().into_iter().unzip();
         expressions.extend(their_sql);
         let condition = format!("({is_paid}) AND ({provider_ref})::text <> ''");
         let mut rows = self
-            .read_values(table, &expressions, &condition, READ)
+            .read_expression_values(table, &expressions, &condition, PAID_ROWS_TO_READ)
             .await;
         let mut orders = BTreeSet::new();
         rows.retain(|row| {
-            let is_providers =
-                !found.related.has_stripe_ids || row.get(PROVIDER_REF).is_some_and(is_provider_id);
+            let is_providers = !found.related.has_stripe_ids
+                || row.get(PROVIDER_REF_POSITION).is_some_and(is_provider_id);
             is_providers
                 && row
-                    .get(ORDER)
+                    .get(ORDER_POSITION)
                     .is_none_or(|order| orders.insert(order.to_owned()))
         });
         // A column without a role is a token only if no two of the recent orders share a value.
@@ -148,172 +151,213 @@ impl Inspector<'_> {
             let values: Vec<&str> = rows.iter().filter_map(|row| row.get(position)).collect();
             values.iter().collect::<BTreeSet<_>>().len() == values.len()
         };
-        let repeated: Vec<usize> = (CANDIDATES..)
+        let repeated: Vec<usize> = (FIRST_LINK_CANDIDATE_POSITION..)
             .zip(&candidates)
             .filter(|(_, candidate)| {
                 matches!(
                     candidate,
-                    Candidate::PaymentToken(_) | Candidate::OrderToken(_)
+                    ChargeLinkCandidate::PaymentToken(_) | ChargeLinkCandidate::OrderToken(_)
                 )
             })
             .map(|(position, _)| position)
             .filter(|position| !is_token(*position))
             .collect();
-        rows.truncate(ASKED);
+        rows.truncate(MAX_PROVIDER_LOOKUPS);
         for row in &mut rows {
             for position in &repeated {
-                row.forget(*position);
+                row.clear_value(*position);
             }
         }
         PaidSample { candidates, rows }
     }
 }
 
-type Pair<'a> = (&'a Values, &'a FoundCharge);
+type RowWithCharge<'a> = (&'a SampledRowValues, &'a FoundCharge);
 
 impl Discovery {
-    /// The candidates with their SQL. Those that need no new role come first.
-    fn link_candidates(&self) -> Vec<(Candidate, String)> {
-        let Some((table, payments)) = self.payments() else {
+    /// Returns the values that may link a payment to its charge, with their SQL. Those that are already mapped come
+    /// first.
+    fn charge_link_candidates(&self) -> Vec<(ChargeLinkCandidate, String)> {
+        let Some((table, payments)) = self.mapped_payments_table() else {
             return Vec::new();
         };
-        let mapped = |column, role| Some((Candidate::Mapped(column), payments.sql(table, role)?));
+        let mapped = |column, role| {
+            Some((
+                ChargeLinkCandidate::Mapped(column),
+                payments.mapped_field_sql(table, role)?,
+            ))
+        };
         let mut candidates = Vec::new();
         if let Some(order) = &self.related.order {
-            let sql = |column| order.sql_from_payment(&Field::own(column));
+            let sql = |column| {
+                order.order_field_sql_for_payment(&DirectOrJoinedColumn::from_own_column(column))
+            };
             // A code is rarely equal by chance, while a row number may also be that of another shop on the account.
             let code = order.code.iter().filter(|code| **code != order.key);
-            candidates
-                .extend(code.map(|code| (Candidate::Mapped(LinkColumn::OrderCode), sql(code))));
-            candidates.push((Candidate::Mapped(LinkColumn::Order), sql(&order.key)));
+            candidates.extend(code.map(|code| {
+                (
+                    ChargeLinkCandidate::Mapped(ChargeLinkColumn::OrderCode),
+                    sql(code),
+                )
+            }));
+            candidates.push((
+                ChargeLinkCandidate::Mapped(ChargeLinkColumn::Order),
+                sql(&order.key),
+            ));
             let tokens = order.table.columns.iter().filter(|column| {
-                order.hop.is_some() && identity::may_be_token(&order.table, column)
+                order.hop.is_some() && identity::may_be_row_identifier(&order.table, column)
             });
-            candidates
-                .extend(tokens.map(|column| (Candidate::OrderToken(column.clone()), sql(column))));
-            let accounts = field::accounts(&order.table, &self.tables).into_iter();
+            candidates.extend(
+                tokens.map(|column| (ChargeLinkCandidate::OrderToken(column.clone()), sql(column))),
+            );
+            let accounts =
+                field::connected_account_candidates(&order.table, &self.tables).into_iter();
             candidates.extend(accounts.filter(|_| order.hop.is_some()).map(|account| {
-                let sql = order.sql_from_payment(&account);
-                (Candidate::Account(Source::Sql(sql.clone())), sql)
+                let sql = order.order_field_sql_for_payment(&account);
+                (
+                    ChargeLinkCandidate::Account(ColumnRoleSource::Sql(sql.clone())),
+                    sql,
+                )
             }));
         } else {
-            candidates.extend(mapped(LinkColumn::Order, "order_id"));
+            candidates.extend(mapped(ChargeLinkColumn::Order, "order_id"));
         }
         // A row that is written after the charge cannot have been named in it.
         if self.related.unpaid_orders.is_none() {
-            candidates.extend(mapped(LinkColumn::Payment, "id"));
-            candidates.extend(mapped(LinkColumn::Key, "provider_key"));
+            candidates.extend(mapped(ChargeLinkColumn::Payment, "id"));
+            candidates.extend(mapped(ChargeLinkColumn::Key, "provider_key"));
             // Some providers find a charge by our reference, which is then stored as their id too.
             let tokens = table.columns.iter().filter(|column| {
-                let role = payments.role_of(&column.name);
+                let role = payments.field_mapped_to_column(&column.name);
                 role.is_none_or(|role| role == "provider_ref")
-                    && identity::may_be_token(table, column)
+                    && identity::may_be_row_identifier(table, column)
             });
             candidates.extend(tokens.map(|column| {
                 (
-                    Candidate::PaymentToken(column.clone()),
+                    ChargeLinkCandidate::PaymentToken(column.clone()),
                     column.written.clone(),
                 )
             }));
         }
-        let accounts = field::accounts(table, &self.tables).into_iter();
-        candidates.extend(
-            accounts.map(|account| (Candidate::Account(account.source()), account.sql("t"))),
-        );
+        let accounts = field::connected_account_candidates(table, &self.tables).into_iter();
+        candidates.extend(accounts.map(|account| {
+            (
+                ChargeLinkCandidate::Account(account.to_mapped_source()),
+                account.sql("t"),
+            )
+        }));
         candidates
     }
 
-    /// Learns from the charges of the sampled payments, which are given in the sample's order.
-    pub fn learn(&mut self, sample: &PaidSample, charges: &[Option<FoundCharge>]) -> Learned {
-        let pairs: Vec<Pair<'_>> = sample
+    /// Infers the charge links, the test or live mode and the amount unit from the sampled payments' charges, which are
+    /// given in the sample's order.
+    pub fn compare_payments_with_charges(
+        &mut self,
+        sample: &PaidSample,
+        charges: &[Option<FoundCharge>],
+    ) -> ChargeComparisonFindings {
+        let pairs: Vec<RowWithCharge<'_>> = sample
             .rows
             .iter()
             .zip(charges)
             .filter_map(|(row, charge)| Some((row, charge.as_ref()?)))
             .collect();
         if pairs.is_empty() {
-            return Learned::default();
+            return ChargeComparisonFindings::default();
         }
-        let learned = Learned {
-            links: self.learn_links(sample, &pairs),
-            mode: unanimous(pairs.iter().filter_map(|(_, found)| found.charge.mode)),
-            amount_unit: unanimous(pairs.iter().filter_map(|pair| amount_unit(pair))),
+        let learned = ChargeComparisonFindings {
+            links: self.infer_charge_links(sample, &pairs),
+            mode: unanimous_value(pairs.iter().filter_map(|(_, found)| found.charge.mode)),
+            amount_unit: unanimous_value(pairs.iter().filter_map(|pair| infer_amount_unit(pair))),
         };
-        let currency = unanimous(
+        let currency = unanimous_value(
             pairs
                 .iter()
                 .map(|(_, found)| found.charge.money.currency.to_uppercase()),
         );
-        let currency = currency.filter(|_| self.currency().is_none());
+        let currency = currency.filter(|_| self.currency_source().is_none());
         if let Some(payments) = &mut self.proposal.payments {
-            payments.confirm("provider_ref");
+            payments.mark_field_certain("provider_ref");
             if let Some(unit) = learned.amount_unit {
-                payments.confirm("amount");
-                payments.set("amount_unit", Source::One(unit.to_owned()), Sure);
+                payments.mark_field_certain("amount");
+                payments.set("amount_unit", ColumnRoleSource::One(unit.to_owned()), Sure);
             }
             if let Some(currency) = currency {
-                payments.set("currency", Source::Value(currency), Unsure);
+                payments.set("currency", ColumnRoleSource::Value(currency), Unsure);
             }
-            if let Some(account) = account_source(sample, &pairs) {
+            if let Some(account) = find_connected_account_column(sample, &pairs) {
                 payments.set("provider_account", account, Sure);
             }
         }
         learned
     }
 
-    fn learn_links(&mut self, sample: &PaidSample, pairs: &[Pair<'_>]) -> Links {
+    fn infer_charge_links(&mut self, sample: &PaidSample, pairs: &[RowWithCharge<'_>]) -> Links {
         let mut links = Links::default();
-        for target in [LinkTarget::Order, LinkTarget::Payment, LinkTarget::Key] {
-            let fields: Vec<LinkFields> = pairs
+        for target in [
+            LinkedIdKind::Order,
+            LinkedIdKind::Payment,
+            LinkedIdKind::Key,
+        ] {
+            let fields: Vec<ChargeMetadataFields> = pairs
                 .iter()
-                .map(|pair| fields_for(target, sample, pair))
+                .map(|pair| linkable_charge_fields(target, sample, pair))
                 .collect();
             let candidates = sample
-                .candidates()
-                .filter(|(_, candidate)| candidate.target() == Some(target));
+                .indexed_link_candidates()
+                .filter(|(_, candidate)| candidate.link_target() == Some(target));
             for (position, candidate) in candidates {
                 let values = pairs
                     .iter()
                     .map(|(row, _)| row.get(position).unwrap_or_default());
-                let samples: Vec<(&LinkFields, &str)> = fields.iter().zip(values).collect();
-                if let Some(field) = learn_link(&samples)
-                    && let Some(column) = self.map_candidate(candidate)
+                let samples: Vec<(&ChargeMetadataFields, &str)> =
+                    fields.iter().zip(values).collect();
+                if let Some(field) = detect_field_holding_our_id(&samples)
+                    && let Some(column) = self.map_charge_link_column(candidate)
                 {
                     links.set(column, field);
                     break;
                 }
             }
         }
-        if let (Some(_), Some(payments)) =
-            (links.to(LinkTarget::Order), &mut self.proposal.payments)
-        {
-            payments.confirm("order_id");
+        if let (Some(_), Some(payments)) = (
+            links.link_for_id_kind(LinkedIdKind::Order),
+            &mut self.proposal.payments,
+        ) {
+            payments.mark_field_certain("order_id");
         }
         links
     }
 
-    /// Gives a matching column its role.
-    fn map_candidate(&mut self, candidate: &Candidate) -> Option<LinkColumn> {
-        let may_join = self.joins() == Joins::Allowed;
+    /// Adds a column whose values match a field of the provider's charges to the table mapping.
+    fn map_charge_link_column(
+        &mut self,
+        candidate: &ChargeLinkCandidate,
+    ) -> Option<ChargeLinkColumn> {
+        let may_join = self.payment_join_policy() == PaymentJoinPolicy::Allowed;
         match candidate {
-            Candidate::Mapped(column) => Some(*column),
-            Candidate::PaymentToken(column) => {
+            ChargeLinkCandidate::Mapped(column) => Some(*column),
+            ChargeLinkCandidate::PaymentToken(column) => {
                 let payments = self.proposal.payments.as_mut()?;
-                payments.set("reference", Source::One(column.name.clone()), Sure);
-                Some(LinkColumn::Reference)
+                payments.set(
+                    "reference",
+                    ColumnRoleSource::One(column.name.clone()),
+                    Sure,
+                );
+                Some(ChargeLinkColumn::Reference)
             }
-            Candidate::OrderToken(column) => {
+            ChargeLinkCandidate::OrderToken(column) => {
                 let order = self.related.order.as_mut()?;
                 if order.code.is_none() {
                     order.code = Some(column.clone());
-                    return Some(LinkColumn::OrderCode);
+                    return Some(ChargeLinkColumn::OrderCode);
                 }
                 may_join.then(|| {
                     order.key = column.clone();
-                    LinkColumn::Order
+                    ChargeLinkColumn::Order
                 })
             }
-            Candidate::Account(_) => None,
+            ChargeLinkCandidate::Account(_) => None,
         }
     }
 }
@@ -321,15 +365,21 @@ impl Discovery {
 /// The charge's fields that may be a link to `target`.
 ///
 /// Where each order has one payment, their row numbers are often equal, and only the field's name tells which is meant.
-fn fields_for(target: LinkTarget, sample: &PaidSample, (row, found): &Pair<'_>) -> LinkFields {
-    let is_value_of = |owner: LinkTarget, value: &str| {
-        sample.candidates().any(|(position, candidate)| {
-            candidate.target() == Some(owner) && row.get(position) == Some(value)
-        })
+fn linkable_charge_fields(
+    target: LinkedIdKind,
+    sample: &PaidSample,
+    (row, found): &RowWithCharge<'_>,
+) -> ChargeMetadataFields {
+    let is_value_of = |owner: LinkedIdKind, value: &str| {
+        sample
+            .indexed_link_candidates()
+            .any(|(position, candidate)| {
+                candidate.link_target() == Some(owner) && row.get(position) == Some(value)
+            })
     };
     let mut fields = found.fields.clone();
     fields.retain(|name, value| {
-        let name = senses(name);
+        let name = name_meanings(name);
         let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
         let names_payment = has(&[S::Payment, S::Movement, S::Attempt]) && !has(&[S::Order]);
         // `client_reference_id` is a field of its own, but `user_id` may equal a row number in a young shop.
@@ -337,17 +387,20 @@ fn fields_for(target: LinkTarget, sample: &PaidSample, (row, found): &Pair<'_>) 
             && !has(&[S::Reference, S::Order, S::Payment]);
         !names_customer
             && match target {
-                LinkTarget::Order => !(names_payment && is_value_of(LinkTarget::Payment, value)),
-                LinkTarget::Payment => names_payment || !is_value_of(LinkTarget::Order, value),
-                LinkTarget::Key => true,
+                LinkedIdKind::Order => {
+                    !(names_payment && is_value_of(LinkedIdKind::Payment, value))
+                }
+                LinkedIdKind::Payment => names_payment || !is_value_of(LinkedIdKind::Order, value),
+                LinkedIdKind::Key => true,
             }
     });
     fields
 }
 
-/// The unit under which a row has its charge's amount. A currency without decimals fits both and tells nothing.
-fn amount_unit((row, found): &Pair<'_>) -> Option<&'static str> {
-    let amount = row.get(AMOUNT)?;
+/// Returns the unit, minor or major, in which a row's amount equals its charge's. A currency without decimals fits both
+/// and gives `None`.
+fn infer_amount_unit((row, found): &RowWithCharge<'_>) -> Option<&'static str> {
+    let amount = row.get(AMOUNT_POSITION)?;
     let charged = found.charge.money();
     let whole = amount
         .split_once('.')
@@ -364,21 +417,26 @@ fn amount_unit((row, found): &Pair<'_>) -> Option<&'static str> {
 }
 
 /// The column that has the account of every charge, if any was found on a connected account.
-fn account_source(sample: &PaidSample, pairs: &[Pair<'_>]) -> Option<Source> {
+fn find_connected_account_column(
+    sample: &PaidSample,
+    pairs: &[RowWithCharge<'_>],
+) -> Option<ColumnRoleSource> {
     pairs.iter().find(|(_, found)| found.account.is_some())?;
-    sample.candidates().find_map(|(position, candidate)| {
-        let Candidate::Account(source) = candidate else {
-            return None;
-        };
-        let fits = |(row, found): &Pair<'_>| {
-            row.get(position) == found.account.as_ref().map(ProviderAccount::as_str)
-        };
-        pairs.iter().all(fits).then(|| source.clone())
-    })
+    sample
+        .indexed_link_candidates()
+        .find_map(|(position, candidate)| {
+            let ChargeLinkCandidate::Account(source) = candidate else {
+                return None;
+            };
+            let fits = |(row, found): &RowWithCharge<'_>| {
+                row.get(position) == found.account.as_ref().map(ProviderAccount::as_str)
+            };
+            pairs.iter().all(fits).then(|| source.clone())
+        })
 }
 
 /// The value that all items have, if there is any item.
-fn unanimous<T: PartialEq>(mut items: impl Iterator<Item = T>) -> Option<T> {
+fn unanimous_value<T: PartialEq>(mut items: impl Iterator<Item = T>) -> Option<T> {
     let first = items.next()?;
     items.all(|item| item == first).then_some(first)
 }

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 /// What a word of a name can mean.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Sense {
+pub enum WordMeaning {
     Account,
     Amount,
     /// Links two words and says nothing.
@@ -81,20 +81,20 @@ pub enum Sense {
     Worker,
 }
 
-/// A sense and its words, a line each. Of a word that stands twice the first line counts.
-const WORDS: &str = include_str!("lexicon.txt");
+/// The text of the lexicon: each line has a meaning and its words. If a word appears twice, the first line counts.
+const LEXICON_TEXT: &str = include_str!("lexicon.txt");
 
-fn senses() -> impl Iterator<Item = (Sense, &'static str)> {
+fn parse_lexicon_lines() -> impl Iterator<Item = (WordMeaning, &'static str)> {
     let read = |line: &'static str| {
         let (sense, words) = line.split_once(": ")?;
         Some((sense.parse().ok()?, words))
     };
-    WORDS.lines().filter_map(read)
+    LEXICON_TEXT.lines().filter_map(read)
 }
 
 struct Lexicon {
-    whole: HashMap<&'static str, Sense>,
-    stems: Vec<(&'static str, Sense)>,
+    whole: HashMap<&'static str, WordMeaning>,
+    stems: Vec<(&'static str, WordMeaning)>,
 }
 
 static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
@@ -102,7 +102,7 @@ static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
         whole: HashMap::new(),
         stems: Vec::new(),
     };
-    for (sense, words) in senses() {
+    for (sense, words) in parse_lexicon_lines() {
         for word in words.split(' ') {
             match word.strip_suffix('*') {
                 Some(stem) => lexicon.stems.push((stem, sense)),
@@ -115,16 +115,16 @@ static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
     lexicon
 });
 
-/// The meaning of one word in lower case, without accents; of one written together from several, of each.
-/// `None`: a word that is not known.
-pub fn meaning(word: &str) -> Vec<Option<Sense>> {
-    one(word)
+/// Returns the meaning of a word in lower case and without accents, or of each part of a compound word. `None` stands
+/// for an unknown word.
+pub fn word_meanings(word: &str) -> Vec<Option<WordMeaning>> {
+    single_word_meaning(word)
         .map(|sense| vec![Some(sense)])
-        .or_else(|| together(word))
+        .or_else(|| compound_word_meanings(word))
         .unwrap_or_else(|| vec![None])
 }
 
-fn one(word: &str) -> Option<Sense> {
+fn single_word_meaning(word: &str) -> Option<WordMeaning> {
     let whole = |word: &str| LEXICON.whole.get(word).copied();
     let stem = || {
         LEXICON
@@ -138,8 +138,9 @@ fn one(word: &str) -> Option<Sense> {
         .or_else(stem)
 }
 
-/// `orderid`, `paymentstatus`, `zahlungsanbieter`: known words from end to end, the first at least three letters long.
-fn together(word: &str) -> Option<Vec<Option<Sense>>> {
+/// Splits a compound such as `orderid`, `paymentstatus` or `zahlungsanbieter` into meanings. Every part must be a known
+/// word, and the first must have at least three letters.
+fn compound_word_meanings(word: &str) -> Option<Vec<Option<WordMeaning>>> {
     let cuts = (3..word.len().saturating_sub(1)).rev();
     cuts.filter_map(|cut| word.split_at_checked(cut))
         .find_map(|(head, rest)| {
@@ -150,7 +151,7 @@ fn together(word: &str) -> Option<Vec<Option<Sense>>> {
             let mut senses = vec![Some(first)];
             match LEXICON.whole.get(rest).copied() {
                 Some(sense) => senses.push(Some(sense)),
-                None => senses.extend(together(rest)?),
+                None => senses.extend(compound_word_meanings(rest)?),
             }
             Some(senses)
         })
@@ -160,6 +161,9 @@ fn together(word: &str) -> Option<Vec<Option<Sense>>> {
 mod tests {
     #[test]
     fn every_line_of_the_lexicon_is_read() {
-        assert_eq!(super::senses().count(), super::WORDS.lines().count());
+        assert_eq!(
+            super::parse_lexicon_lines().count(),
+            super::LEXICON_TEXT.lines().count()
+        );
     }
 }

@@ -52,55 +52,58 @@ use std::time::Duration;
 
 pub use catalogue::{Column, Table};
 pub use evidence::Certainty;
-pub use finish::{Assignments, FILL_IN, Finish, FinishStep};
+pub use finish::{Assignments, FILL_IN_MARKER, ProposedResumeWrites, ResumeStepWrites};
 pub use known_providers::KNOWN_PROVIDERS;
-pub use learn::{FoundCharge, Learned, PaidPayment, PaidSample};
-pub use methods::{Methods, STRIPE};
-pub use order::Order;
-pub use proposal::{ASSUMED_LEASE, Entry, KEY_EXPRESSION, Proposal, Relation};
-pub use read::MOST_SAMPLED_TABLES;
-pub use related::{Related, UnpaidOrders};
-pub use sample::Orders;
+pub use learn::{ChargeComparisonFindings, FoundCharge, PaidPayment, PaidSample};
+pub use methods::{PaymentMethodColumn, STRIPE};
+pub use order::DiscoveredOrderTable;
+pub use proposal::{
+    ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, Proposal, ProposedFieldMapping,
+    ProposedTableMapping,
+};
+pub use read::MAX_DETAILED_TABLES;
+pub use related::{RelatedPaymentData, UnpaidOrders};
+pub use sample::PaidOrderCounts;
 
 use ::payments::evidence::Observed;
-use mapping::Source;
+use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
-use rehearsal::changes::{Change, Changes};
-use rehearsal::history::{History, Outcome, Part};
+use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
+use rehearsal::history::{OperationRowKind, Outcome, PaymentHistorySample};
 use store::postgres::PgStore;
 
 /// The timeout for reading the catalogue. One with 10,000 tables takes a few seconds.
-const CATALOGUE: Duration = Duration::from_secs(30);
+const CATALOGUE_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The timeout for sampling one table. Anything not read in that time stays unknown.
-const ROWS: Duration = Duration::from_secs(8);
+const TABLE_SAMPLE_TIMEOUT: Duration = Duration::from_secs(8);
 
-const WHAT: &str = "looking for payments";
+const DISCOVERY_QUERY_LABEL: &str = "looking for payments";
 
-/// What a look at a database found.
+/// The result of inspecting a database: its tables and the proposed mapping.
 #[derive(Debug, Clone)]
 pub struct Discovery {
     pub database: String,
-    /// How many tables and views the role may read.
+    /// The number of tables and views that the database user may read.
     pub all: usize,
-    /// Those that were read closely.
+    /// The tables that were inspected in detail.
     pub tables: Vec<Table>,
     pub proposal: Proposal,
     /// What a sample of paid payments showed about their orders.
-    pub orders: Orders,
-    pub related: Related,
+    pub orders: PaidOrderCounts,
+    pub related: RelatedPaymentData,
 }
 
 impl Discovery {
-    /// The table of a relation.
-    pub fn table(&self, relation: &Relation) -> Option<&Table> {
+    /// Returns the catalogue description of the table that a proposed table mapping reads from.
+    pub fn table_for_mapping(&self, relation: &ProposedTableMapping) -> Option<&Table> {
         self.tables
             .iter()
             .find(|table| table.written == relation.from)
     }
 
-    /// The roles that the order and the links depend on.
-    pub fn identifying_roles(&self) -> Vec<Option<Source>> {
+    /// Returns the mapped payment columns and statuses on which the discovered order table and charge links depend.
+    pub fn identifying_payment_mappings(&self) -> Vec<Option<ColumnRoleSource>> {
         let payments = self.proposal.payments.as_ref();
         [
             "id",
@@ -115,57 +118,68 @@ impl Discovery {
         .collect()
     }
 
-    fn payments(&self) -> Option<(&Table, &Relation)> {
-        self.with_table(self.proposal.payments.as_ref()?)
+    fn mapped_payments_table(&self) -> Option<(&Table, &ProposedTableMapping)> {
+        self.pair_mapping_with_table(self.proposal.payments.as_ref()?)
     }
 
-    fn separate_records(&self) -> Option<(&Table, &Relation)> {
-        self.with_table(self.proposal.separate_records()?)
+    fn separate_idempotency_table(&self) -> Option<(&Table, &ProposedTableMapping)> {
+        self.pair_mapping_with_table(self.proposal.separate_idempotency_mapping()?)
     }
 
-    fn outbox(&self) -> Option<(&Table, &Relation)> {
-        self.with_table(self.proposal.outbox.as_ref()?)
+    fn mapped_outbox_table(&self) -> Option<(&Table, &ProposedTableMapping)> {
+        self.pair_mapping_with_table(self.proposal.outbox.as_ref()?)
     }
 
-    fn with_table<'a>(&'a self, relation: &'a Relation) -> Option<(&'a Table, &'a Relation)> {
-        Some((self.table(relation)?, relation))
+    fn pair_mapping_with_table<'a>(
+        &'a self,
+        relation: &'a ProposedTableMapping,
+    ) -> Option<(&'a Table, &'a ProposedTableMapping)> {
+        Some((self.table_for_mapping(relation)?, relation))
     }
 
-    fn joins(&self) -> order::Joins {
+    fn payment_join_policy(&self) -> order::PaymentJoinPolicy {
         let proposal = &self.proposal;
         let has_link = proposal
             .payments
             .as_ref()
             .is_some_and(|payments| payments.get("record").is_some());
-        let has_key = proposal.key_is_on_payment()
+        let has_key = proposal.is_key_on_payment_row()
             && proposal
                 .records
                 .as_ref()
                 .is_some_and(|records| records.certainty == Certainty::Sure);
         if has_link || has_key {
-            order::Joins::Avoided
+            order::PaymentJoinPolicy::Avoided
         } else {
-            order::Joins::Allowed
+            order::PaymentJoinPolicy::Allowed
         }
     }
 
-    /// Maps the records' expiry as their lease too, if it is near while they are open and far once they are done.
-    pub fn learn_lease(&mut self, history: &History) {
-        let changes = Changes::learn(history, Outcome::Paid);
+    /// Maps the idempotency records' expiry column as their lease too, if it is near while they are open and far off
+    /// once they are done.
+    pub fn map_expiry_as_lease(&mut self, history: &PaymentHistorySample) {
+        let changes = InferredColumnChanges::infer_from_past_payments(history, Outcome::Paid);
         if let Some(records) = &mut self.proposal.records
             && records
                 .get("lease_until")
                 .or(records.get("locked_at"))
                 .is_none()
             && let Some(column) = records.column("expires_at").map(str::to_owned)
-            && matches!(changes.of(Part::Record, &column), Change::Moved { .. })
+            && matches!(
+                changes.for_column(OperationRowKind::Record, &column),
+                ColumnChangeOnCompletion::Moved { .. }
+            )
         {
-            records.set("lease_until", Source::One(column), Certainty::Sure);
+            records.set(
+                "lease_until",
+                ColumnRoleSource::One(column),
+                Certainty::Sure,
+            );
         }
     }
 
     /// Records unmapped status values in the proposal, so that the console warns about them.
-    pub fn keep_unnamed(&mut self) {
+    pub fn list_unmapped_statuses(&mut self) {
         for relation in self
             .proposal
             .payments
@@ -186,7 +200,7 @@ impl Discovery {
             if !relation.unnamed.is_empty() {
                 relation.set(
                     "not_named",
-                    Source::Many(relation.unnamed.clone()),
+                    ColumnRoleSource::Many(relation.unnamed.clone()),
                     Certainty::Sure,
                 );
             }
@@ -211,19 +225,22 @@ impl<'s> Inspector<'s> {
     pub async fn discover(&self) -> Result<Discovery, StoreError> {
         let mut found = self
             .store
-            .read_interactive(CATALOGUE, WHAT, async |reading| {
-                read::everything(reading).await
-            })
+            .run_interactive_read(
+                CATALOGUE_READ_TIMEOUT,
+                DISCOVERY_QUERY_LABEL,
+                async |reading| read::read_catalogue(reading).await,
+            )
             .await?;
         Box::pin(self.propose_mapping(&mut found, None)).await;
         Ok(found)
     }
 
-    /// Makes the proposal from the catalogue and a sample of rows, with this table for the payments if a person chose it.
+    /// Proposes the table mapping from the catalogue and a sample of rows. `payments` names the payments table if a
+    /// person chose it.
     pub async fn propose_mapping(&self, found: &mut Discovery, payments: Option<&str>) {
         self.find_provider_ids(&mut found.tables, payments).await;
         // The first proposal says which columns to sample. Their words then decide which state is which.
-        let first = propose(&found.tables, payments);
+        let first = propose_mapping_from_tables(&found.tables, payments);
         for relation in first.payments.iter().chain(&first.records) {
             let Some(table) = found
                 .tables
@@ -234,16 +251,21 @@ impl<'s> Inspector<'s> {
             };
             for role in ["status", "recovery_point"] {
                 if relation.column(role).is_some() {
-                    let looked = self.store.read_interactive(ROWS, WHAT, async |reading| {
-                        sample::look(table, relation, role, reading).await
-                    });
-                    not_seen(looked.await);
+                    let looked = self.store.run_interactive_read(
+                        TABLE_SAMPLE_TIMEOUT,
+                        DISCOVERY_QUERY_LABEL,
+                        async |reading| {
+                            sample::sample_mapped_column_values(table, relation, role, reading)
+                                .await
+                        },
+                    );
+                    sample_or_log_error(looked.await);
                 }
             }
         }
-        found.proposal = propose(&found.tables, payments);
-        self.drop_empty_keys(found).await;
-        self.find_document_records(found).await;
+        found.proposal = propose_mapping_from_tables(&found.tables, payments);
+        self.unmap_null_idempotency_keys(found).await;
+        self.find_json_idempotency_store(found).await;
         let proposal = &mut found.proposal;
         for relation in proposal.payments.iter_mut().chain(&mut proposal.records) {
             if let Some(table) = found
@@ -251,87 +273,100 @@ impl<'s> Inspector<'s> {
                 .iter()
                 .find(|table| table.written == relation.from)
             {
-                let work = async |reading: &mut _| zone::put_zone(table, relation, reading).await;
-                not_seen(self.store.read_interactive(ROWS, WHAT, work).await);
+                let work =
+                    async |reading: &mut _| zone::propose_time_zone(table, relation, reading).await;
+                sample_or_log_error(
+                    self.store
+                        .run_interactive_read(TABLE_SAMPLE_TIMEOUT, DISCOVERY_QUERY_LABEL, work)
+                        .await,
+                );
             }
         }
-        self.find_link_in_rows(found).await;
-        self.find_in_payment_documents(found).await;
-        if let Some((table, payments)) = found.payments() {
-            let asked = self.store.read_interactive(ROWS, WHAT, async |reading| {
-                sample::orders(table, payments, reading).await
-            });
-            found.orders = not_seen(asked.await).unwrap_or_default();
+        self.find_idempotency_link_in_rows(found).await;
+        self.map_card_last4_and_json_order_id(found).await;
+        if let Some((table, payments)) = found.mapped_payments_table() {
+            let asked = self.store.run_interactive_read(
+                TABLE_SAMPLE_TIMEOUT,
+                DISCOVERY_QUERY_LABEL,
+                async |reading| sample::count_paid_orders(table, payments, reading).await,
+            );
+            found.orders = sample_or_log_error(asked.await).unwrap_or_default();
         }
         if let Some(payments) = &mut found.proposal.payments {
-            payments::put_order_paid(payments, found.orders);
+            payments::propose_double_payment_setting(payments, found.orders);
             if payments.get("order_id").is_none() {
-                found.orders = Orders::default();
+                found.orders = PaidOrderCounts::default();
             }
         }
-        self.find_ids_in_children(found).await;
-        self.put_methods(found).await;
-        self.follow_order(found).await;
+        self.find_ids_in_child_tables(found).await;
+        self.map_payment_method_column(found).await;
+        self.discover_linked_orders(found).await;
     }
 
-    /// Proposes what resume should write, from rows that the service finished itself. `charges` has
-    /// the charge that was found for each operation of the history.
-    pub async fn propose_finish(
+    /// Proposes what a resume should write, from rows that the service completed itself. `charges` has the provider's
+    /// charge for each operation of `history`.
+    pub async fn infer_resume_writes(
         &self,
         found: &Discovery,
-        history: &History,
+        history: &PaymentHistorySample,
         charges: &[Option<&Observed>],
-    ) -> Finish {
-        finish::propose(found, &self.read_samples(found, history, charges).await)
+    ) -> ProposedResumeWrites {
+        finish::propose_resume_writes(
+            found,
+            &self
+                .read_paid_and_failed_examples(found, history, charges)
+                .await,
+        )
     }
 }
 
 /// Treats a failed sample as missing data, because the catalogue alone is enough for a proposal.
-fn not_seen<T>(looked: Result<T, StoreError>) -> Option<T> {
+fn sample_or_log_error<T>(looked: Result<T, StoreError>) -> Option<T> {
     looked
         .inspect_err(|error| tracing::info!(%error, "the rows could not be sampled"))
         .ok()
 }
 
-/// Whether records or events refer to a payment by its row number, which then has to stay its id.
-fn names_payments_by_number(proposal: &Proposal, tables: &[Table]) -> bool {
+/// Whether idempotency records or outbox events refer to a payment by its row number, which then has to stay its id.
+fn refers_to_payment_row_numbers(proposal: &Proposal, tables: &[Table]) -> bool {
     let mut relations = proposal
-        .separate_records()
+        .separate_idempotency_mapping()
         .into_iter()
         .chain(&proposal.outbox);
     relations.any(|relation| {
         let table = tables.iter().find(|table| table.written == relation.from);
         let column = table.and_then(|table| table.column(relation.column("payment_id")?));
-        column.is_some_and(|column| column.kind() == catalogue::Kind::Whole)
+        column.is_some_and(|column| column.kind() == catalogue::ColumnTypeKind::Whole)
     })
 }
 
-/// What these tables seem to hold.
-fn propose(tables: &[Table], payments: Option<&str>) -> Proposal {
-    let payments = payments::find(tables, payments);
-    let records = records::find(tables, payments.as_ref());
+/// Proposes which of these tables hold the payments, the idempotency records and the outbox, and what their columns
+/// mean.
+fn propose_mapping_from_tables(tables: &[Table], payments: Option<&str>) -> Proposal {
+    let payments = payments::find_and_map_payments_table(tables, payments);
+    let records = records::find_idempotency_records(tables, payments.as_ref());
     let mut proposal = Proposal {
-        outbox: outbox::find(tables),
+        outbox: outbox::find_outbox(tables),
         records,
         payments,
         orders: None,
         events: None,
     };
-    if !names_payments_by_number(&proposal, tables)
+    if !refers_to_payment_row_numbers(&proposal, tables)
         && let Some(payments) = &mut proposal.payments
         && let Some(table) = tables.iter().find(|table| table.written == payments.from)
     {
-        payments::put_public_id(payments, table);
+        payments::map_public_id(payments, table);
     }
-    if let Some((mut records, mut payments)) = proposal.sides(tables) {
-        link::from_catalogue(&mut records, &mut payments);
+    if let Some((mut records, mut payments)) = proposal.idempotency_and_payment_tables(tables) {
+        link::map_key_link_from_catalogue(&mut records, &mut payments);
     }
-    if proposal.separate_records().is_some()
+    if proposal.separate_idempotency_mapping().is_some()
         && !proposal.has_unfinished_payments()
         && let Some(records) = &mut proposal.records
         && let Some(table) = tables.iter().find(|table| table.written == records.from)
     {
-        recovery::put_unknown(records, table);
+        recovery::map_unknown_idempotency_state(records, table);
     }
     proposal
 }

@@ -1,39 +1,93 @@
 //! Splits a name into the meanings of its words: `providerTransactionId` → provider, movement, id.
 
-use super::lexicon::{Sense, meaning};
+use super::lexicon::{WordMeaning, word_meanings};
 
-/// Words that mean something else together.
-const PHRASES: &[(&[Sense], Sense)] = &[
-    (&[Sense::Idempotency, Sense::Key], Sense::Idempotency),
-    (&[Sense::Api, Sense::Key], Sense::ApiKey),
+/// Sequences of words in a table or column name that have one meaning together, such as "idempotency key".
+const PHRASE_MEANINGS: &[(&[WordMeaning], WordMeaning)] = &[
     (
-        &[Sense::Response, Sense::Status, Sense::Code],
-        Sense::ResponseCode,
+        &[WordMeaning::Idempotency, WordMeaning::Key],
+        WordMeaning::Idempotency,
     ),
-    (&[Sense::Response, Sense::Status], Sense::ResponseCode),
-    (&[Sense::Response, Sense::Code], Sense::ResponseCode),
-    (&[Sense::Status, Sense::Code], Sense::ResponseCode),
-    (&[Sense::Code, Sense::Status], Sense::ResponseCode),
-    (&[Sense::Provider, Sense::Id], Sense::ProviderId),
-    (&[Sense::Payment, Sense::Provider], Sense::Provider),
-    (&[Sense::Tenant, Sense::Reference], Sense::Order),
-    (&[Sense::Request, Sense::Id], Sense::RequestId),
-    (&[Sense::Customer, Sense::RequestId], Sense::RequestId),
-    (&[Sense::Processed, Sense::Request], Sense::Inbox),
-    (&[Sense::Processed, Sense::Event], Sense::Inbox),
-    (&[Sense::Movement, Sense::Hash], Sense::ProviderRef),
-    (&[Sense::Payment, Sense::Method], Sense::Method),
-    (&[Sense::Status, Sense::Reason], Sense::Reason),
-    (&[Sense::Status, Sense::Name], Sense::Reason),
+    (&[WordMeaning::Api, WordMeaning::Key], WordMeaning::ApiKey),
+    (
+        &[
+            WordMeaning::Response,
+            WordMeaning::Status,
+            WordMeaning::Code,
+        ],
+        WordMeaning::ResponseCode,
+    ),
+    (
+        &[WordMeaning::Response, WordMeaning::Status],
+        WordMeaning::ResponseCode,
+    ),
+    (
+        &[WordMeaning::Response, WordMeaning::Code],
+        WordMeaning::ResponseCode,
+    ),
+    (
+        &[WordMeaning::Status, WordMeaning::Code],
+        WordMeaning::ResponseCode,
+    ),
+    (
+        &[WordMeaning::Code, WordMeaning::Status],
+        WordMeaning::ResponseCode,
+    ),
+    (
+        &[WordMeaning::Provider, WordMeaning::Id],
+        WordMeaning::ProviderId,
+    ),
+    (
+        &[WordMeaning::Payment, WordMeaning::Provider],
+        WordMeaning::Provider,
+    ),
+    (
+        &[WordMeaning::Tenant, WordMeaning::Reference],
+        WordMeaning::Order,
+    ),
+    (
+        &[WordMeaning::Request, WordMeaning::Id],
+        WordMeaning::RequestId,
+    ),
+    (
+        &[WordMeaning::Customer, WordMeaning::RequestId],
+        WordMeaning::RequestId,
+    ),
+    (
+        &[WordMeaning::Processed, WordMeaning::Request],
+        WordMeaning::Inbox,
+    ),
+    (
+        &[WordMeaning::Processed, WordMeaning::Event],
+        WordMeaning::Inbox,
+    ),
+    (
+        &[WordMeaning::Movement, WordMeaning::Hash],
+        WordMeaning::ProviderRef,
+    ),
+    (
+        &[WordMeaning::Payment, WordMeaning::Method],
+        WordMeaning::Method,
+    ),
+    (
+        &[WordMeaning::Status, WordMeaning::Reason],
+        WordMeaning::Reason,
+    ),
+    (
+        &[WordMeaning::Status, WordMeaning::Name],
+        WordMeaning::Reason,
+    ),
 ];
 
 /// What the words of a name mean; `None` is a word that is not known.
-pub fn senses(name: &str) -> Vec<Option<Sense>> {
-    let mut senses: Vec<Option<Sense>> =
-        words(name).iter().flat_map(|word| meaning(word)).collect();
-    senses.retain(|sense| *sense != Some(Sense::And));
-    for (phrase, sense) in PHRASES {
-        let phrase: Vec<Option<Sense>> = phrase.iter().copied().map(Some).collect();
+pub fn name_meanings(name: &str) -> Vec<Option<WordMeaning>> {
+    let mut senses: Vec<Option<WordMeaning>> = split_name_into_words(name)
+        .iter()
+        .flat_map(|word| word_meanings(word))
+        .collect();
+    senses.retain(|sense| *sense != Some(WordMeaning::And));
+    for (phrase, sense) in PHRASE_MEANINGS {
+        let phrase: Vec<Option<WordMeaning>> = phrase.iter().copied().map(Some).collect();
         if let Some(at) = senses
             .windows(phrase.len())
             .position(|window| *window == phrase)
@@ -44,8 +98,8 @@ pub fn senses(name: &str) -> Vec<Option<Sense>> {
     senses
 }
 
-/// What the listed senses weigh that a name has, each once.
-pub fn weigh(weights: &[(Sense, i32)], senses: &[Option<Sense>]) -> i32 {
+/// Sums the weights of the listed word meanings that occur in a table or column name, counting each once.
+pub fn sum_meaning_weights(weights: &[(WordMeaning, i32)], senses: &[Option<WordMeaning>]) -> i32 {
     weights
         .iter()
         .filter(|(sense, _)| senses.contains(&Some(*sense)))
@@ -53,20 +107,20 @@ pub fn weigh(weights: &[(Sense, i32)], senses: &[Option<Sense>]) -> i32 {
         .sum()
 }
 
-/// What the beginning of a comment means: its first words, up to the first mark.
-pub fn comment_senses(comment: &str) -> Vec<Option<Sense>> {
+/// Returns the meanings of a comment's first words, up to the first punctuation mark.
+pub fn comment_meanings(comment: &str) -> Vec<Option<WordMeaning>> {
     let sentence = comment
         .split([',', ':', ';', '.', '(', '=', '\n'])
         .next()
         .unwrap_or(comment);
     let first: Vec<&str> = sentence.split_whitespace().take(7).collect();
-    let mut senses = senses(&first.join(" "));
+    let mut senses = name_meanings(&first.join(" "));
     senses.retain(Option::is_some);
     senses
 }
 
 /// The words of a name in lower case and without accents, however they are put together.
-pub fn words(name: &str) -> Vec<String> {
+pub fn split_name_into_words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut before = ' ';
     let mut chars = name.chars().peekable();
@@ -77,7 +131,7 @@ pub fn words(name: &str) -> Vec<String> {
             words.push(String::new());
         }
         if let Some(word) = words.last_mut().filter(|_| c.is_alphanumeric()) {
-            word.extend(c.to_lowercase().filter_map(plain));
+            word.extend(c.to_lowercase().filter_map(remove_accent));
         }
         before = c;
     }
@@ -85,7 +139,7 @@ pub fn words(name: &str) -> Vec<String> {
     words
 }
 
-const ACCENTS: &[(&str, char)] = &[
+const ACCENTED_LETTERS: &[(&str, char)] = &[
     ("áàâäãåą", 'a'),
     ("çćč", 'c'),
     ("éèêëęě", 'e'),
@@ -99,11 +153,11 @@ const ACCENTS: &[(&str, char)] = &[
     ("ł", 'l'),
 ];
 
-fn plain(c: char) -> Option<char> {
+fn remove_accent(c: char) -> Option<char> {
     if c.is_ascii() {
         return Some(c);
     }
-    let found = ACCENTS
+    let found = ACCENTED_LETTERS
         .iter()
         .find(|(accented, _)| accented.contains(c))
         .map(|(_, letter)| *letter);
@@ -114,7 +168,7 @@ fn plain(c: char) -> Option<char> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lexicon::Sense as S;
+    use crate::lexicon::WordMeaning as S;
 
     #[test]
     fn a_name_is_split_however_it_is_put_together() {
@@ -123,15 +177,19 @@ mod tests {
             "providerTransactionId",
             "ProviderTransactionID",
         ] {
-            assert_eq!(words(name), ["provider", "transaction", "id"], "{name}");
+            assert_eq!(
+                split_name_into_words(name),
+                ["provider", "transaction", "id"],
+                "{name}"
+            );
         }
-        assert_eq!(words("Währung_2"), ["wahrung"]);
+        assert_eq!(split_name_into_words("Währung_2"), ["wahrung"]);
     }
 
     #[test]
     fn words_mean_the_same_in_any_form_and_language() {
         let known = |name: &str| {
-            senses(name)
+            name_meanings(name)
                 .into_iter()
                 .map(Option::unwrap)
                 .collect::<Vec<_>>()
@@ -151,6 +209,6 @@ mod tests {
             known("provider_payment_id"),
             [S::Provider, S::Payment, S::Id]
         );
-        assert_eq!(senses("zt_xq"), [None, None]);
+        assert_eq!(name_meanings("zt_xq"), [None, None]);
     }
 }

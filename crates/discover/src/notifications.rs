@@ -1,17 +1,17 @@
 //! Finds a table of Adyen's notifications. Adyen has no look-up, so they are the only evidence
 //! about its charges.
 
-use super::catalogue::{Column, Kind, Table};
+use super::catalogue::{Column, ColumnTypeKind, Table};
 use super::evidence::Certainty::{Sure, Unsure};
-use super::proposal::Relation;
-use mapping::Source;
+use super::proposal::ProposedTableMapping;
+use mapping::ColumnRoleSource;
 
-/// The number of notifications in which a `CAPTURE` is looked for. An account that captures at once
-/// gets none.
-const SEARCHED: usize = 5_000;
+/// The number of Adyen notifications that are searched for a `CAPTURE` event. An account that captures at once gets
+/// none.
+const CAPTURE_SEARCH_ROW_LIMIT: usize = 5_000;
 
 /// The columns of a table that keeps the fields of a notification under Adyen's own names.
-struct Notifications<'t> {
+struct AdyenNotificationTable<'t> {
     table: &'t Table,
     id: &'t Column,
     psp_reference: &'t Column,
@@ -22,16 +22,17 @@ struct Notifications<'t> {
 }
 
 /// Returns the first column with one of these names, ignoring case and underscores.
-fn named<'t>(table: &'t Table, names: &[&str]) -> Option<&'t Column> {
+fn find_column_by_names<'t>(table: &'t Table, names: &[&str]) -> Option<&'t Column> {
     let letters = |column: &Column| column.name.to_lowercase().replace('_', "");
     let mut names = names.iter();
     names.find_map(|name| table.columns.iter().find(|column| letters(column) == *name))
 }
 
-impl<'t> Notifications<'t> {
-    /// A notification whose signature was not checked proves nothing, so that column is needed too.
-    fn of(table: &'t Table) -> Option<Self> {
-        let is_flag = |column: &&Column| column.kind() == Kind::Bool;
+impl<'t> AdyenNotificationTable<'t> {
+    /// Recognises a table of Adyen's notifications. It needs a column for the signature check too, because an
+    /// unverified notification proves nothing.
+    fn recognise_table(table: &'t Table) -> Option<Self> {
+        let is_flag = |column: &&Column| column.kind() == ColumnTypeKind::Bool;
         let is_signature_check = |column: &&Column| {
             let name = column.name.to_lowercase();
             ["hmac", "signature", "verified"]
@@ -40,48 +41,48 @@ impl<'t> Notifications<'t> {
         };
         Some(Self {
             table,
-            id: table.primary_column()?,
-            psp_reference: named(table, &["pspreference"])?,
-            event_code: named(table, &["eventcode"])?,
-            success: named(table, &["success"]).filter(is_flag)?,
+            id: table.primary_key_column()?,
+            psp_reference: find_column_by_names(table, &["pspreference"])?,
+            event_code: find_column_by_names(table, &["eventcode"])?,
+            success: find_column_by_names(table, &["success"]).filter(is_flag)?,
             verified: table
                 .columns
                 .iter()
                 .filter(is_flag)
                 .find(is_signature_check)?,
-            received_at: named(table, &["receivedat", "createdat", "eventdate"])?,
+            received_at: find_column_by_names(table, &["receivedat", "createdat", "eventdate"])?,
         })
     }
 
-    fn relation(&self) -> Relation {
+    fn provider_events_mapping(&self) -> ProposedTableMapping {
         let table = self.table;
         let (psp, code) = (&self.psp_reference.written, self.event_code.text_sql());
         let kind = format!(
             "CASE WHEN NOT {} THEN {code} || '_FAILED'\n  WHEN {code} = 'AUTHORISATION' AND NOT EXISTS (\n    \
-             SELECT 1 FROM (SELECT n.{code} AS code FROM {} n LIMIT {SEARCHED}) n WHERE n.code = 'CAPTURE') THEN 'CAPTURE'\n  \
+             SELECT 1 FROM (SELECT n.{code} AS code FROM {} n LIMIT {CAPTURE_SEARCH_ROW_LIMIT}) n WHERE n.code = 'CAPTURE') THEN 'CAPTURE'\n  \
              ELSE {code} END",
             self.success.written, table.written
         );
-        let charge = match named(table, &["originalreference"]) {
+        let charge = match find_column_by_names(table, &["originalreference"]) {
             Some(original) => {
-                Source::Sql(format!("coalesce(nullif({}, ''), {psp})", original.written))
+                ColumnRoleSource::Sql(format!("coalesce(nullif({}, ''), {psp})", original.written))
             }
-            None => Source::One(self.psp_reference.name.clone()),
+            None => ColumnRoleSource::One(self.psp_reference.name.clone()),
         };
-        let one = |column: &Column| Source::One(column.name.clone());
-        let applied_at = named(table, &["processedat", "appliedat", "handledat"]);
-        let mut events = Relation::new(table, Sure);
+        let one = |column: &Column| ColumnRoleSource::One(column.name.clone());
+        let applied_at = find_column_by_names(table, &["processedat", "appliedat", "handledat"]);
+        let mut events = ProposedTableMapping::new(table, Sure);
         events.set("id", one(self.id), Sure);
         events.set(
             "event_id",
-            Source::Sql(format!("{psp} || ':' || {code}")),
+            ColumnRoleSource::Sql(format!("{psp} || ':' || {code}")),
             Sure,
         );
-        events.set("type", Source::Sql(kind), Unsure);
+        events.set("type", ColumnRoleSource::Sql(kind), Unsure);
         events.set("provider_ref", charge, Sure);
         events.set(
             "verified",
-            Source::Where(self.verified.written.clone()),
+            ColumnRoleSource::Where(self.verified.written.clone()),
             Sure,
         );
         events.set("received_at", one(self.received_at), Sure);
@@ -91,8 +92,14 @@ impl<'t> Notifications<'t> {
             Sure,
         );
         let optional = [
-            ("captured_minor", named(table, &["amountvalue", "amount"])),
-            ("currency", named(table, &["amountcurrency", "currency"])),
+            (
+                "captured_minor",
+                find_column_by_names(table, &["amountvalue", "amount"]),
+            ),
+            (
+                "currency",
+                find_column_by_names(table, &["amountcurrency", "currency"]),
+            ),
         ];
         for (role, column) in optional {
             if let Some(column) = column {
@@ -102,12 +109,16 @@ impl<'t> Notifications<'t> {
         events
     }
 
-    /// A row may store no PSP reference, or that of a refused attempt. Its only successful
-    /// authorisation counts instead.
-    fn put_provider_ref(&self, payments: &mut Relation, table: &Table) -> Option<()> {
-        let merchant_reference = &named(self.table, &["merchantreference"])?.written;
-        let id = payments.expression(table, "id")?;
-        let stored = payments.expression(table, "provider_ref")?;
+    /// Maps a payment's provider id to its only successful authorisation, because the payment row may store no PSP
+    /// reference, or that of a refused attempt.
+    fn map_provider_ref_to_authorisation(
+        &self,
+        payments: &mut ProposedTableMapping,
+        table: &Table,
+    ) -> Option<()> {
+        let merchant_reference = &find_column_by_names(self.table, &["merchantreference"])?.written;
+        let id = payments.quoted_column(table, "id")?;
+        let stored = payments.quoted_column(table, "provider_ref")?;
         let psp = &self.psp_reference.written;
         let sql = format!(
             "coalesce((\n  SELECT min(n.{psp}) FROM {} n\n  WHERE n.{merchant_reference} = t.{id}::text AND n.{} = 'AUTHORISATION' \
@@ -117,17 +128,21 @@ impl<'t> Notifications<'t> {
             self.success.written,
             self.verified.written
         );
-        payments.set("provider_ref", Source::Sql(sql), Unsure);
+        payments.set("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
         Some(())
     }
 }
 
-/// Returns the mapping of the notifications, and lets the payments take their ids from them.
-pub(super) fn put(tables: &[Table], payments: &mut Relation, table: &Table) -> Option<Relation> {
+/// Returns the table mapping of Adyen's notifications, and makes the payments take their provider ids from them.
+pub(super) fn map_adyen_notifications(
+    tables: &[Table],
+    payments: &mut ProposedTableMapping,
+    table: &Table,
+) -> Option<ProposedTableMapping> {
     let mut others = tables.iter().filter(|other| other.written != table.written);
-    let notifications = others.find_map(Notifications::of)?;
+    let notifications = others.find_map(AdyenNotificationTable::recognise_table)?;
     if !payments.is_select() {
-        notifications.put_provider_ref(payments, table);
+        notifications.map_provider_ref_to_authorisation(payments, table);
     }
-    Some(notifications.relation())
+    Some(notifications.provider_events_mapping())
 }

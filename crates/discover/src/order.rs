@@ -3,111 +3,122 @@
 use std::collections::BTreeMap;
 
 use super::Inspector;
-use super::catalogue::{Column, Kind, Table};
+use super::catalogue::{Column, ColumnTypeKind, Table};
 use super::evidence::Certainty::{self, Sure};
-use super::evidence::{Fact, choose, facts};
-use super::field::{self, Field, Hop, Parent};
-use super::identity::{self, is_same_word};
-use super::lexicon::Sense as S;
-use super::names::{senses, words};
-use super::proposal::Relation;
+use super::evidence::{ColumnProperty, best_scoring_column, column_properties};
+use super::field::{self, DirectOrJoinedColumn, ForeignKeyJoin, ParentTable};
+use super::identity::{self, is_same_word_or_plural};
+use super::lexicon::WordMeaning as S;
+use super::names::{name_meanings, split_name_into_words};
+use super::proposal::ProposedTableMapping;
 use super::roles;
-use super::states::{MappedState, marked, states};
-use super::values::Values;
-use mapping::Source;
+use super::states::{MappedPaymentState, classify_status_values, state_implied_by_name};
+use super::values::SampledRowValues;
+use mapping::ColumnRoleSource;
 
-const SAMPLE: usize = 2_000;
+const SAMPLE_ROW_COUNT: usize = 2_000;
 
 /// How many payments are compared with a table that no foreign key refers to.
-const MATCHED: usize = 50;
+const COMPARED_PAYMENT_COUNT: usize = 50;
 
-/// An unfamiliar status means paid if it has this many paid orders for each unpaid one.
-const NEARLY_ALL: usize = 20;
+/// An unfamiliar order status counts as paid if it has this many paid orders for each unpaid one.
+const MIN_PAID_TO_UNPAID_RATIO: usize = 20;
 
-/// An unfamiliar status needs this many paid orders, or half of all of them.
-const LEAST_PAID: usize = 5;
+/// To count as paid, an unfamiliar status needs this many paid orders, or half of all paid orders.
+const MIN_PAID_ORDER_COUNT: usize = 5;
 
 /// The orders that the payments belong to. They may be the payments' own rows.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Order {
+pub struct DiscoveredOrderTable {
     pub table: Table,
-    /// From a payment to its order; `None` where one row is both.
-    pub(super) hop: Option<Hop>,
-    /// The column that a payment refers to.
+    /// The foreign key from a payment to its order, or `None` where one row is both.
+    pub(super) hop: Option<ForeignKeyJoin>,
+    /// The order's column that a payment's foreign key refers to.
     pub(super) target: Column,
-    /// The column that becomes `order_id`. It is the target, unless the provider knows the order by another one.
+    /// The column that becomes `order_id`. It is the one that payments refer to, unless the provider knows the order by
+    /// another one.
     pub(super) key: Column,
-    /// The code that customers quote.
+    /// The column with the order code that customers quote.
     pub code: Option<Column>,
-    /// The SQL of that code, where it is a key of a JSON column.
+    /// The SQL of the order's code, where the code is a key of a JSON column.
     code_in_document: Option<String>,
-    pub(super) currency: Option<(Field, Certainty)>,
-    pub(super) email: Option<Field>,
+    pub(super) currency: Option<(DirectOrJoinedColumn, Certainty)>,
+    pub(super) email: Option<DirectOrJoinedColumn>,
     pub(super) status: Option<Column>,
-    pub(super) paid: Option<Source>,
+    pub(super) paid: Option<ColumnRoleSource>,
     /// The statuses of orders that were cancelled or have expired.
     pub(super) ended: Vec<String>,
     /// How many of the recent orders have no payment row.
     pub(super) without_payment: usize,
 }
 
-/// Whether the payments may be mapped as a SELECT. A service with idempotency keys keeps its table, so that `[finish]` can write it.
+/// Whether the payments may be mapped as a SELECT with joins. A service with idempotency keys keeps its plain table, so
+/// that a resume can write to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Joins {
+pub(super) enum PaymentJoinPolicy {
     Allowed,
     Avoided,
 }
 
 impl Inspector<'_> {
-    pub(super) async fn find_order(
+    pub(super) async fn find_order_table(
         &self,
-        (table, payments): (&Table, &Relation),
+        (table, payments): (&Table, &ProposedTableMapping),
         tables: &[Table],
-    ) -> Option<Order> {
+    ) -> Option<DiscoveredOrderTable> {
         let is_own_row = identity::is_order_table(table)
             && payments.column("order_id").is_none_or(|name| {
-                identity::order_code(table).is_some_and(|code| code.name == name)
+                identity::find_order_code_column(table).is_some_and(|code| code.name == name)
             });
         if is_own_row {
             let id = table.column(payments.column("id")?)?;
-            return Some(self.own_row_as_order(table, id).await);
+            return Some(self.use_payment_rows_as_orders(table, id).await);
         }
         let column = table.column(payments.column("order_id")?)?;
-        let parent = match field::parent_of(table, &column.name, tables) {
+        let parent = match field::parent_table_of_column(table, &column.name, tables) {
             Some(parent) => parent,
-            None => self.find_undeclared_parent(table, column, tables).await?,
+            None => {
+                self.find_parent_without_foreign_key(table, column, tables)
+                    .await?
+            }
         };
-        let mut order = Order {
-            currency: field::currency(parent.table, tables),
-            email: field::email(parent.table, tables),
-            ..Order::new(parent.table, parent.target, Some(parent.hop()))
+        let mut order = DiscoveredOrderTable {
+            currency: field::find_currency_field(parent.table, tables),
+            email: field::find_email_field(parent.table, tables),
+            ..DiscoveredOrderTable::new(
+                parent.table,
+                parent.target,
+                Some(parent.foreign_key_join()),
+            )
         };
         if order.code.is_none() {
-            order.code_in_document = self.find_order_number(parent.table).await;
+            order.code_in_document = self.find_order_number_in_json(parent.table).await;
         }
         self.read_order_states(&mut order, table, payments).await;
         Some(order)
     }
 
-    /// Without a foreign key, the table is found by its name and confirmed by the rows.
-    async fn find_undeclared_parent<'t>(
+    /// Finds the table that a column refers to without a foreign key. The table is chosen by its name and confirmed by
+    /// the rows.
+    async fn find_parent_without_foreign_key<'t>(
         &self,
         table: &Table,
         column: &'t Column,
         tables: &'t [Table],
-    ) -> Option<Parent<'t>> {
-        let name = words(&column.name);
+    ) -> Option<ParentTable<'t>> {
+        let name = split_name_into_words(&column.name);
         let is_named = |other: &&Table| {
-            let last = words(&other.name).pop().unwrap_or_default();
-            other.written != table.written && name.iter().any(|word| is_same_word(word, &last))
+            let last = split_name_into_words(&other.name).pop().unwrap_or_default();
+            other.written != table.written
+                && name.iter().any(|word| is_same_word_or_plural(word, &last))
         };
         let mut named: Vec<&Table> = tables.iter().filter(is_named).collect();
         named.sort_by_key(|other| other.name.len());
         for other in named.into_iter().take(3) {
             let targets = other
-                .primary_column()
+                .primary_key_column()
                 .into_iter()
-                .chain(identity::order_code(other));
+                .chain(identity::find_order_code_column(other));
             for target in targets.filter(|target| target.kind() == column.kind()) {
                 let exists = format!(
                     "EXISTS (SELECT 1 FROM {} o WHERE o.{} = t.{})",
@@ -115,14 +126,14 @@ impl Inspector<'_> {
                 );
                 let has_value = format!("{} IS NOT NULL", column.written);
                 let rows = self
-                    .read_values(table, &[exists], &has_value, MATCHED)
+                    .read_expression_values(table, &[exists], &has_value, COMPARED_PAYMENT_COUNT)
                     .await;
                 let matched = rows.iter().filter(|row| row.is_true(0)).count();
                 let is_mostly_found =
                     matched > 0 && matched.saturating_mul(10) >= rows.len().saturating_mul(9);
                 // A subquery that returned two orders would fail the whole query.
-                if is_mostly_found && self.is_unique(other, target).await {
-                    return Some(Parent {
+                if is_mostly_found && self.is_unique_column(other, target).await {
+                    return Some(ParentTable {
                         column,
                         table: other,
                         target,
@@ -133,28 +144,37 @@ impl Inspector<'_> {
         None
     }
 
-    /// An order that is its own payment is named by its code, unless that is unique only within a shop and would merge orders.
-    async fn own_row_as_order(&self, table: &Table, id: &Column) -> Order {
-        let mut order = Order::new(table, id, None);
+    /// Describes orders that are their own payment rows. They are identified by their code, unless that is unique only
+    /// within a shop and would merge orders.
+    async fn use_payment_rows_as_orders(&self, table: &Table, id: &Column) -> DiscoveredOrderTable {
+        let mut order = DiscoveredOrderTable::new(table, id, None);
         if let Some(code) = &order.code
-            && self.is_unique(table, code).await
+            && self.is_unique_column(table, code).await
         {
             order.key = code.clone();
         }
         order
     }
 
-    /// Whether every row has a value of its own: by the constraints, or else by the rows unless a constraint says otherwise.
-    async fn is_unique(&self, table: &Table, column: &Column) -> bool {
-        let facts = facts(table, column);
-        let is_declared = facts.contains(&Fact::Primary) || facts.contains(&Fact::Unique);
-        let is_scoped =
-            !is_declared && (facts.contains(&Fact::InUnique) || facts.contains(&Fact::InPrimary));
+    /// Whether a column's values are unique: by its constraints, or else by the sampled rows unless a constraint says
+    /// otherwise.
+    async fn is_unique_column(&self, table: &Table, column: &Column) -> bool {
+        let facts = column_properties(table, column);
+        let is_declared =
+            facts.contains(&ColumnProperty::Primary) || facts.contains(&ColumnProperty::Unique);
+        let is_scoped = !is_declared
+            && (facts.contains(&ColumnProperty::InUnique)
+                || facts.contains(&ColumnProperty::InPrimary));
         is_declared && column.required
             || !is_scoped && self.has_unique_values(table, &column.written).await
     }
 
-    async fn read_order_states(&self, order: &mut Order, table: &Table, payments: &Relation) {
+    async fn read_order_states(
+        &self,
+        order: &mut DiscoveredOrderTable,
+        table: &Table,
+        payments: &ProposedTableMapping,
+    ) {
         let Some(hop) = &order.hop else {
             return;
         };
@@ -164,8 +184,9 @@ impl Inspector<'_> {
                 table.written, hop.column, hop.target
             )
         };
-        let is_paid = payments.condition(table, &["succeeded"]);
-        let status = choose(&roles::STATUS, &order.table, &[]).map(|(column, _)| column.clone());
+        let is_paid = payments.sql_condition_for_states(table, &["succeeded"]);
+        let status = best_scoring_column(&roles::STATUS_COLUMN_RULES, &order.table, &[])
+            .map(|(column, _)| column.clone());
         let expressions = [
             status
                 .as_ref()
@@ -174,24 +195,25 @@ impl Inspector<'_> {
             has_payment(is_paid.as_deref().unwrap_or("false")),
         ];
         let rows = self
-            .read_values(&order.table, &expressions, "true", SAMPLE)
+            .read_expression_values(&order.table, &expressions, "true", SAMPLE_ROW_COUNT)
             .await;
         order.without_payment = rows.iter().filter(|row| !row.is_true(1)).count();
-        let (paid, ended) = sort_statuses(status.as_ref(), &rows);
-        order.paid = paid_flag(&order.table).or((!paid.is_empty()).then_some(Source::Many(paid)));
+        let (paid, ended) = classify_order_statuses(status.as_ref(), &rows);
+        order.paid = paid_flag_condition(&order.table)
+            .or((!paid.is_empty()).then_some(ColumnRoleSource::Many(paid)));
         order.ended = ended;
         order.status = status;
     }
 }
 
-impl Order {
-    fn new(table: &Table, target: &Column, hop: Option<Hop>) -> Self {
+impl DiscoveredOrderTable {
+    fn new(table: &Table, target: &Column, hop: Option<ForeignKeyJoin>) -> Self {
         Self {
             table: table.clone(),
             hop,
             target: target.clone(),
             key: target.clone(),
-            code: identity::order_code(table).cloned(),
+            code: identity::find_order_code_column(table).cloned(),
             code_in_document: None,
             currency: None,
             email: None,
@@ -203,30 +225,30 @@ impl Order {
     }
 
     /// The SQL of a field of the order, for the payment with the alias `t`.
-    pub(super) fn sql_from_payment(&self, field: &Field) -> String {
+    pub(super) fn order_field_sql_for_payment(&self, field: &DirectOrJoinedColumn) -> String {
         match &self.hop {
-            Some(hop) => hop.select(&field.sql("o"), "o", "t"),
+            Some(hop) => hop.subquery_sql(&field.sql("o"), "o", "t"),
             None => field.sql("t"),
         }
     }
 
-    /// The section `orders` of the mapping; `None` if it would add nothing.
-    pub(super) fn relation(&self) -> Option<Relation> {
-        let one = |column: &Column| Source::One(column.name.clone());
-        let mut relation = Relation::new(&self.table, Sure);
+    /// Returns the `orders` section of the table mapping, or `None` if it would add nothing.
+    pub(super) fn orders_table_mapping(&self) -> Option<ProposedTableMapping> {
+        let one = |column: &Column| ColumnRoleSource::One(column.name.clone());
+        let mut relation = ProposedTableMapping::new(&self.table, Sure);
         if let Some(code) = self.code.as_ref().filter(|code| **code != self.key) {
             relation.set("code", one(code), Sure);
         } else if let Some(sql) = &self.code_in_document {
-            relation.set("code", Source::Sql(sql.clone()), Sure);
+            relation.set("code", ColumnRoleSource::Sql(sql.clone()), Sure);
         }
         if let Some((currency, certainty)) = &self.currency {
-            relation.set("currency", currency.source(), *certainty);
+            relation.set("currency", currency.to_mapped_source(), *certainty);
         }
         if let Some(email) = &self.email {
-            relation.set("email", email.source(), Sure);
+            relation.set("email", email.to_mapped_source(), Sure);
         }
         if let Some(paid) = &self.paid {
-            if let (Source::Many(_), Some(status)) = (paid, &self.status) {
+            if let (ColumnRoleSource::Many(_), Some(status)) = (paid, &self.status) {
                 relation.set("status", one(status), Sure);
             }
             relation.set("paid", paid.clone(), Sure);
@@ -239,17 +261,21 @@ impl Order {
 
 /// How many orders with one status have a paid payment, and how many have none.
 #[derive(Default)]
-struct StatusCount {
+struct PaidAndUnpaidOrderCount {
     paid: usize,
     unpaid: usize,
 }
 
-/// The statuses of paid orders and those of ended ones. An order's words are its own, so its payments show what they mean.
-fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<String>) {
-    let declared = status.map(Column::words).unwrap_or_default();
-    let mut counts: BTreeMap<String, StatusCount> = declared
+/// Returns the statuses of paid orders and those of cancelled or expired ones. Each service has its own order statuses,
+/// so the orders' payments show what they mean.
+fn classify_order_statuses(
+    status: Option<&Column>,
+    rows: &[SampledRowValues],
+) -> (Vec<String>, Vec<String>) {
+    let declared = status.map(Column::known_values).unwrap_or_default();
+    let mut counts: BTreeMap<String, PaidAndUnpaidOrderCount> = declared
         .into_iter()
-        .map(|word| (word, StatusCount::default()))
+        .map(|word| (word, PaidAndUnpaidOrderCount::default()))
         .collect();
     for row in rows {
         if let Some(word) = row.get(0) {
@@ -265,22 +291,23 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
     let words: Vec<String> = counts.keys().cloned().collect();
     // A few stuck orders have paid payments too, and they may be the only ones with their status.
     let all_paid: usize = counts.values().map(|count| count.paid).sum();
-    let least = LEAST_PAID.min(all_paid.div_ceil(2)).max(2);
+    let least = MIN_PAID_ORDER_COUNT.min(all_paid.div_ceil(2)).max(2);
     let mut paid = Vec::new();
     let mut ended = Vec::new();
-    for ((word, count), state) in counts.into_iter().zip(states(&words)) {
+    for ((word, count), state) in counts.into_iter().zip(classify_status_values(&words)) {
         let is_paid = match state {
-            Some(MappedState::Failed) => {
+            Some(MappedPaymentState::Failed) => {
                 ended.push(word);
                 continue;
             }
-            Some(MappedState::Succeeded) => count.paid >= count.unpaid,
-            Some(MappedState::Refunded) => true,
+            Some(MappedPaymentState::Succeeded) => count.paid >= count.unpaid,
+            Some(MappedPaymentState::Refunded) => true,
             // An order has its first status before it is paid, even if most keep it until they are shipped.
-            Some(MappedState::Created) => false,
-            _ if word.eq_ignore_ascii_case("pending") || says_unpaid(&word) => false,
-            Some(MappedState::Open | MappedState::Unknown) | None => {
-                count.paid >= least && count.paid > count.unpaid.saturating_mul(NEARLY_ALL)
+            Some(MappedPaymentState::Created) => false,
+            _ if word.eq_ignore_ascii_case("pending") || is_unpaid_order_status(&word) => false,
+            Some(MappedPaymentState::Open | MappedPaymentState::Unknown) | None => {
+                count.paid >= least
+                    && count.paid > count.unpaid.saturating_mul(MIN_PAID_TO_UNPAID_RATIO)
             }
         };
         if is_paid {
@@ -290,30 +317,36 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
     (paid, ended)
 }
 
-/// Whether a status says that the order is not paid. If its only orders have paid payments, they are stuck.
-fn says_unpaid(status: &str) -> bool {
-    let parts = words(status);
+/// Whether an order status says that the order is not paid. If the only orders with that status have paid payments,
+/// they are stuck.
+fn is_unpaid_order_status(status: &str) -> bool {
+    let parts = split_name_into_words(status);
     let has = |names: &[&str]| parts.iter().any(|part| names.contains(&part.as_str()));
     has(&["unpaid", "cart", "basket", "draft"])
         || (has(&["payment"]) && has(&["pending", "awaiting", "waiting", "arranging"]))
 }
 
-/// The condition of a column such as `paid` or `paid_at`.
-fn paid_flag(table: &Table) -> Option<Source> {
+/// Returns the SQL condition that an order is paid, from a column such as `paid` or `paid_at`.
+fn paid_flag_condition(table: &Table) -> Option<ColumnRoleSource> {
     let says_paid = |column: &&Column| {
-        let mut name = words(&column.name);
-        name.retain(|word| word != "is" && senses(word) != [Some(S::At)]);
+        let mut name = split_name_into_words(&column.name);
+        name.retain(|word| word != "is" && name_meanings(word) != [Some(S::At)]);
         let is_about_money = name
             .iter()
             .any(|word| ["paid", "bezahlt", "pagado", "paye"].contains(&word.as_str()));
-        name.len() == 1 && is_about_money && marked(&column.name) == Some(MappedState::Succeeded)
+        name.len() == 1
+            && is_about_money
+            && state_implied_by_name(&column.name) == Some(MappedPaymentState::Succeeded)
     };
     table.columns.iter().filter(says_paid).find_map(|column| {
-        let is_time = matches!(column.kind(), Kind::Instant | Kind::LocalTime) && !column.required;
-        if column.kind() == Kind::Bool {
-            Some(Source::Where(column.written.clone()))
+        let is_time = matches!(
+            column.kind(),
+            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+        ) && !column.required;
+        if column.kind() == ColumnTypeKind::Bool {
+            Some(ColumnRoleSource::Where(column.written.clone()))
         } else {
-            is_time.then(|| Source::Where(format!("{} IS NOT NULL", column.written)))
+            is_time.then(|| ColumnRoleSource::Where(format!("{} IS NOT NULL", column.written)))
         }
     })
 }
@@ -324,10 +357,10 @@ mod tests {
 
     #[test]
     fn one_stuck_order_does_not_make_its_status_paid() {
-        let order = |status: &str| Values::of(&[status, "true", "true"]);
-        let mut rows: Vec<Values> = (0..30).map(|_| order("verschickt")).collect();
+        let order = |status: &str| SampledRowValues::from_texts(&[status, "true", "true"]);
+        let mut rows: Vec<SampledRowValues> = (0..30).map(|_| order("verschickt")).collect();
         rows.push(order("reserviert"));
-        assert_eq!(sort_statuses(None, &rows).0, ["verschickt"]);
+        assert_eq!(classify_order_statuses(None, &rows).0, ["verschickt"]);
     }
 
     #[test]
@@ -338,6 +371,9 @@ mod tests {
             "awaiting_shipment",
             "payment_received",
         ];
-        assert_eq!(statuses.map(says_unpaid), [true, true, false, false]);
+        assert_eq!(
+            statuses.map(is_unpaid_order_status),
+            [true, true, false, false]
+        );
     }
 }

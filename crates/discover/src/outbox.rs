@@ -1,40 +1,54 @@
 //! Finds the table of events that are waiting to be sent.
 
-use super::catalogue::{Column, Kind, Table};
+use super::catalogue::{Column, ColumnTypeKind, Table};
 use super::evidence::Certainty::{Sure, Unsure};
-use super::lexicon::Sense as S;
-use super::names::senses;
-use super::proposal::Relation;
+use super::lexicon::WordMeaning as S;
+use super::names::name_meanings;
+use super::proposal::ProposedTableMapping;
 use super::roles;
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// A table called outbox, or events with a time that is set once they are sent.
-pub fn find(tables: &[Table]) -> Option<Relation> {
-    let called = |table: &&Table| senses(&table.name).contains(&Some(S::Outbox));
-    let mut found: Vec<Relation> = tables.iter().filter(called).filter_map(relation).collect();
+/// Finds a table that is called outbox and has a column, such as a time, that is set once an event is sent.
+pub fn find_outbox(tables: &[Table]) -> Option<ProposedTableMapping> {
+    let called = |table: &&Table| name_meanings(&table.name).contains(&Some(S::Outbox));
+    let mut found: Vec<ProposedTableMapping> = tables
+        .iter()
+        .filter(called)
+        .filter_map(map_outbox_table)
+        .collect();
     let several = found.len() > 1;
     let mut first = found.drain(..).next()?;
     first.certainty = if several { Unsure } else { Sure };
     Some(first)
 }
 
-fn relation(table: &Table) -> Option<Relation> {
-    let mut relation = Relation::new(table, Sure);
-    let unsent = table.columns.iter().find_map(unsent)?;
-    relation.fill(table, &[&roles::ID, &roles::CREATED, &roles::PAYMENT]);
+fn map_outbox_table(table: &Table) -> Option<ProposedTableMapping> {
+    let mut relation = ProposedTableMapping::new(table, Sure);
+    let unsent = table.columns.iter().find_map(unsent_condition)?;
+    relation.guess_unmapped_fields(
+        table,
+        &[
+            &roles::ID_COLUMN_RULES,
+            &roles::CREATED_AT_COLUMN_RULES,
+            &roles::PAYMENT_ID_COLUMN_RULES,
+        ],
+    );
     // Without a time nobody can say how long an event has waited.
     relation.get("created_at")?;
-    relation.set("unsent", Source::Where(unsent), Sure);
+    relation.set("unsent", ColumnRoleSource::Where(unsent), Sure);
     Some(relation)
 }
 
-/// The condition under which a row still waits, when this column tells.
-fn unsent(column: &Column) -> Option<String> {
-    let means = senses(&column.name);
+/// Returns the SQL condition under which an event is still unsent, if this column shows that.
+fn unsent_condition(column: &Column) -> Option<String> {
+    let means = name_meanings(&column.name);
     let over = means.contains(&Some(S::Sent)) || means.contains(&Some(S::Processed));
     let kind = column.kind();
-    if over && matches!(kind, Kind::Instant | Kind::LocalTime) && !column.required {
+    if over
+        && matches!(kind, ColumnTypeKind::Instant | ColumnTypeKind::LocalTime)
+        && !column.required
+    {
         return Some([&column.written, " IS NULL"].concat());
     }
-    (over && kind == Kind::Bool).then(|| ["NOT ", &column.written].concat())
+    (over && kind == ColumnTypeKind::Bool).then(|| ["NOT ", &column.written].concat())
 }

@@ -2,13 +2,13 @@
 
 use super::catalogue::Table;
 use super::evidence::Certainty::{self, Sure, Unsure};
-use super::evidence::{Bar, heaviest};
-use super::lexicon::Sense as S;
-use super::names::{comment_senses, senses, weigh, words};
+use super::evidence::{ScoreThresholds, highest_scoring_guess};
+use super::lexicon::WordMeaning as S;
+use super::names::{comment_meanings, name_meanings, split_name_into_words, sum_meaning_weights};
 use super::payments;
 
-/// What the words of a table's name weigh.
-const NAMES: &[(S, i32)] = &[
+/// The scores of the words in a table's name.
+const TABLE_NAME_SCORES: &[(S, i32)] = &[
     (S::Payment, 6),
     (S::Movement, 4),
     (S::ApiKey, -12),
@@ -33,8 +33,8 @@ const NAMES: &[(S, i32)] = &[
     (S::Balance, -6),
 ];
 
-/// What its columns weigh when they are found.
-const COLUMNS: &[(&str, i32)] = &[
+/// The score that a candidate payments table gets for each typical column that it has, such as an amount or a status.
+const PAYMENT_COLUMN_SCORES: &[(&str, i32)] = &[
     ("amount", 4),
     ("status", 3),
     ("currency", 2),
@@ -44,57 +44,62 @@ const COLUMNS: &[(&str, i32)] = &[
     ("order_id", 1),
 ];
 
-const BAR: Bar = Bar {
+const TABLE_SCORE_THRESHOLDS: ScoreThresholds = ScoreThresholds {
     sure: 9,
     lead: 3,
     ask: Some(7),
 };
 
-/// What it weighs that a table's rows hold provider ids.
-const HAS_IDS: i32 = 6;
+/// The score that a table gets if its rows hold provider ids.
+const PROVIDER_IDS_SCORE: i32 = 6;
 
-/// From this weight on, a table's rows are worth a look.
-const LIKELY: i32 = 3;
+/// The score from which a table's rows are worth sampling.
+const MIN_CANDIDATE_SCORE: i32 = 3;
 
-pub(super) fn choose(tables: &[Table]) -> Option<(&Table, Certainty)> {
-    let (best, certainty) = heaviest(tables.iter().map(|table| (weigh_table(table), table)), BAR)?;
+pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, Certainty)> {
+    let (best, certainty) = highest_scoring_guess(
+        tables
+            .iter()
+            .map(|table| (score_payments_table(table), table)),
+        TABLE_SCORE_THRESHOLDS,
+    )?;
     let attempts = tables
         .iter()
-        .filter(|table| has_attempts_of(table, best))
-        .map(|table| (weigh_table(table), table));
-    let any_weight = Bar {
+        .filter(|table| holds_payment_attempts(table, best))
+        .map(|table| (score_payments_table(table), table));
+    let any_weight = ScoreThresholds {
         sure: 0,
-        lead: BAR.lead,
+        lead: TABLE_SCORE_THRESHOLDS.lead,
         ask: Some(0),
     };
-    Some(match heaviest(attempts, any_weight) {
-        Some((attempts, Sure)) if is_intent(best) => (attempts, Sure),
+    Some(match highest_scoring_guess(attempts, any_weight) {
+        Some((attempts, Sure)) if is_payment_intent_table(best) => (attempts, Sure),
         Some((attempts, _)) => (attempts, Unsure),
         None => (best, certainty),
     })
 }
 
-/// The names of the most likely tables.
-pub(super) fn likely(tables: &[Table], most: usize) -> Vec<String> {
+/// Returns the names of the tables that most likely hold the payments.
+pub(super) fn likely_payment_table_names(tables: &[Table], most: usize) -> Vec<String> {
     let mut weighed: Vec<(i32, &Table)> = tables
         .iter()
-        .map(|table| (weigh_table(table), table))
-        .filter(|(weight, _)| *weight >= LIKELY)
+        .map(|table| (score_payments_table(table), table))
+        .filter(|(weight, _)| *weight >= MIN_CANDIDATE_SCORE)
         .collect();
     weighed.sort_by_key(|(weight, _)| std::cmp::Reverse(*weight));
     let best = weighed.into_iter().take(most);
     best.map(|(_, table)| table.written.clone()).collect()
 }
 
-fn is_intent(table: &Table) -> bool {
-    words(&table.name)
+fn is_payment_intent_table(table: &Table) -> bool {
+    split_name_into_words(&table.name)
         .iter()
         .any(|word| word.starts_with("intent"))
 }
 
 /// Whether each row of `table` is one try to pay a row of `parent`. Such rows are the payments, because each can move money.
-fn has_attempts_of(table: &Table, parent: &Table) -> bool {
-    let name = senses(&table.name);
+fn holds_payment_attempts(table: &Table, parent: &Table) -> bool {
+    let name = name_meanings(&table.name);
     let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
     let refers_to_parent = table
         .links
@@ -103,7 +108,7 @@ fn has_attempts_of(table: &Table, parent: &Table) -> bool {
     let is_named = if has(&[S::Attempt]) {
         refers_to_parent || has(&[S::Payment])
     } else {
-        is_intent(parent) && refers_to_parent && has(&[S::Payment, S::Movement])
+        is_payment_intent_table(parent) && refers_to_parent && has(&[S::Payment, S::Movement])
     };
     let is_other_kind = has(&[
         S::Refund,
@@ -117,13 +122,13 @@ fn has_attempts_of(table: &Table, parent: &Table) -> bool {
     if table.written == parent.written || !is_named || is_other_kind {
         return false;
     }
-    let own = payments::columns(table, Sure);
+    let own = payments::guess_payment_columns(table, Sure);
     let has_role = |role| own.get(role).is_some();
-    let parent_has_id = payments::columns(parent, Sure)
+    let parent_has_id = payments::guess_payment_columns(parent, Sure)
         .get("provider_ref")
         .is_some();
     // A table that has the provider's id itself only logs its calls in the other one.
-    let is_charged = if is_intent(parent) {
+    let is_charged = if is_payment_intent_table(parent) {
         has_role("provider_ref") && (has_role("amount") || refers_to_parent && !parent_has_id)
             || has_role("amount") && !parent_has_id
     } else {
@@ -132,15 +137,14 @@ fn has_attempts_of(table: &Table, parent: &Table) -> bool {
     is_charged && has_role("status") && has_role("created_at")
 }
 
-/// Scores a table by its name or the start of its comment, and by its columns.
-fn weigh_table(table: &Table) -> i32 {
-    let name = weigh(NAMES, &senses(&table.name));
-    let comment = table
-        .comment
-        .as_deref()
-        .map_or(0, |comment| weigh(NAMES, &comment_senses(comment)));
-    let found = payments::columns(table, Sure);
-    let columns: i32 = COLUMNS
+/// Scores a table as the payments table, by its name or the start of its comment, and by its columns.
+fn score_payments_table(table: &Table) -> i32 {
+    let name = sum_meaning_weights(TABLE_NAME_SCORES, &name_meanings(&table.name));
+    let comment = table.comment.as_deref().map_or(0, |comment| {
+        sum_meaning_weights(TABLE_NAME_SCORES, &comment_meanings(comment))
+    });
+    let found = payments::guess_payment_columns(table, Sure);
+    let columns: i32 = PAYMENT_COLUMN_SCORES
         .iter()
         .filter(|(name, _)| found.get(name).is_some())
         .map(|(_, weight)| *weight)
@@ -150,5 +154,9 @@ fn weigh_table(table: &Table) -> i32 {
     name.saturating_add(if name == 0 { comment } else { 0 })
         .saturating_add(columns)
         .saturating_add(nothing_to_pay)
-        .saturating_add(if table.ids.is_empty() { 0 } else { HAS_IDS })
+        .saturating_add(if table.ids.is_empty() {
+            0
+        } else {
+            PROVIDER_IDS_SCORE
+        })
 }

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use declared::{Mistake, Reading, Section};
-use payments::links::{LinkColumn, Links};
+use declared::{Section, TomlFileError, TomlReader};
+use payments::links::{ChargeLinkColumn, Links};
 
-const FILES: &[&str] = &[
+const PRESET_FILES: &[&str] = &[
     include_str!("presets/pretix.toml"),
     include_str!("presets/vendure.toml"),
     include_str!("presets/saleor.toml"),
@@ -19,10 +19,10 @@ const FILES: &[&str] = &[
 ];
 
 const MAPPING_HEADING: &str = "\n[mapping.";
-const PROVIDER: &str = "'@provider'";
+const PROVIDER_PLACEHOLDER: &str = "'@provider'";
 
 /// Column names by the name of their table.
-pub type Columns = BTreeMap<String, BTreeSet<String>>;
+pub type ColumnNamesByTable = BTreeMap<String, BTreeSet<String>>;
 
 #[derive(Debug, Clone)]
 pub struct Preset {
@@ -30,12 +30,12 @@ pub struct Preset {
     /// The version of the application that the preset was made from.
     pub version: String,
     pub links: Links,
-    columns: Columns,
+    columns: ColumnNamesByTable,
     mapping: &'static str,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Resemblance {
+pub enum PresetMatch {
     Exact,
     /// The database is probably this application in another version. It lacks these columns.
     Close(Vec<String>),
@@ -43,44 +43,55 @@ pub enum Resemblance {
 }
 
 /// Every preset. A test checks that each file can be read.
-pub fn all() -> Vec<Preset> {
-    FILES.iter().filter_map(|text| read(text).ok()).collect()
+pub fn all_presets() -> Vec<Preset> {
+    PRESET_FILES
+        .iter()
+        .filter_map(|text| parse_preset(text).ok())
+        .collect()
 }
 
-fn read(text: &'static str) -> Result<Preset, Vec<Mistake>> {
+fn parse_preset(text: &'static str) -> Result<Preset, Vec<TomlFileError>> {
     let start = text.find(MAPPING_HEADING).unwrap_or(text.len());
     let (head, mapping) = text.split_at(start);
-    let reading = Reading::new(head);
-    let mut top = reading.top();
+    let reading = TomlReader::new(head);
+    let mut top = reading.root_table();
     let mut required = |key| {
-        let value = top.required(key);
+        let value = top.read_required_string(key);
         value.map(toml::Spanned::into_inner).unwrap_or_default()
     };
     let preset = Preset {
         name: required("name"),
         version: required("version"),
-        links: top.section("links").map(links).unwrap_or_default(),
-        columns: top.section("columns").map(columns).unwrap_or_default(),
+        links: top
+            .read_subtable("links")
+            .map(parse_links_section)
+            .unwrap_or_default(),
+        columns: top
+            .read_subtable("columns")
+            .map(parse_columns_section)
+            .unwrap_or_default(),
         mapping,
     };
-    top.close();
-    let mistakes = reading.mistakes();
+    top.report_unknown_keys();
+    let mistakes = reading.into_errors();
     mistakes.is_empty().then_some(preset).ok_or(mistakes)
 }
 
-fn links(mut section: Section<'_>) -> Links {
+fn parse_links_section(mut section: Section<'_>) -> Links {
     let mut links = Links::default();
-    for (name, field) in section.rest("a text", |value| value.as_str().map(str::to_owned)) {
-        match name.get_ref().parse::<LinkColumn>() {
+    for (name, field) in
+        section.read_remaining_values("a text", |value| value.as_str().map(str::to_owned))
+    {
+        match name.get_ref().parse::<ChargeLinkColumn>() {
             Ok(column) => links.set(column, field),
-            Err(_) => section.wrong(&name.span(), "there is no such link"),
+            Err(_) => section.report_error(&name.span(), "there is no such link"),
         }
     }
     links
 }
 
-fn columns(mut section: Section<'_>) -> Columns {
-    let tables = section.rest("a list of columns", |value| {
+fn parse_columns_section(mut section: Section<'_>) -> ColumnNamesByTable {
+    let tables = section.read_remaining_values("a list of columns", |value| {
         let names = value.as_array()?.iter();
         names
             .map(|name| name.get_ref().as_str().map(str::to_owned))
@@ -93,12 +104,13 @@ fn columns(mut section: Section<'_>) -> Columns {
 }
 
 impl Preset {
-    pub fn tables(&self) -> impl Iterator<Item = &str> {
+    pub fn table_names(&self) -> impl Iterator<Item = &str> {
         self.columns.keys().map(String::as_str)
     }
 
-    /// A database is close if it has at least four fifths of the columns. Fewer can be a shop's own `order` and `payment`.
-    pub fn resemblance(&self, database: &Columns) -> Resemblance {
+    /// Compares a database with this preset. The match is close if the database has at least four fifths of the
+    /// columns; fewer can be a shop's own `order` and `payment`.
+    pub fn match_database(&self, database: &ColumnNamesByTable) -> PresetMatch {
         let mut missing = Vec::new();
         let mut needed = 0_usize;
         for (table, columns) in &self.columns {
@@ -113,34 +125,35 @@ impl Preset {
             );
         }
         if missing.is_empty() {
-            Resemblance::Exact
+            PresetMatch::Exact
         } else if missing.len() * 5 <= needed {
-            Resemblance::Close(missing)
+            PresetMatch::Close(missing)
         } else {
-            Resemblance::None
+            PresetMatch::None
         }
     }
 
-    /// The start of the comment by which a later run of `init` knows that the mapping came from this preset.
-    pub fn marker(&self) -> String {
+    /// Returns the start of the comment by which a later run of `init` knows that the table mapping came from this
+    /// preset.
+    pub fn marker_comment(&self) -> String {
         format!("## From the preset for {}", self.name)
     }
 
-    /// The NAME of its `[schemas.NAME]`.
+    /// Returns the NAME in this preset's `[schemas.NAME]` heading.
     pub fn schema_name(&self) -> String {
         self.name.to_lowercase().replace(' ', "")
     }
 
     /// The sections of `[schemas.NAME]`, with the provider's rows under the name `provider`.
-    pub fn sections(&self, provider: &str) -> String {
+    pub fn schema_sections_toml(&self, provider: &str) -> String {
         let heading = format!("\n[schemas.{}.", self.schema_name());
         let literal = format!("'{}'", provider.replace('\'', "''"));
         let mapping = self.mapping.replace(MAPPING_HEADING, &heading);
         format!(
             "{}, made from version {}. You can edit it.{}",
-            self.marker(),
+            self.marker_comment(),
             self.version,
-            mapping.replace(PROVIDER, &literal)
+            mapping.replace(PROVIDER_PLACEHOLDER, &literal)
         )
     }
 }
@@ -151,10 +164,10 @@ mod tests {
 
     #[test]
     fn every_preset_can_be_read_and_has_links_and_a_step() {
-        for text in FILES {
-            let preset = read(text).unwrap();
+        for text in PRESET_FILES {
+            let preset = parse_preset(text).unwrap();
             assert!(!preset.links.is_empty(), "{}", preset.name);
-            let sections = preset.sections("eu");
+            let sections = preset.schema_sections_toml("eu");
             assert!(sections.contains(".finish]"), "{sections}");
             assert!(sections.contains("'eu'"), "{sections}");
         }
@@ -162,9 +175,9 @@ mod tests {
 
     #[test]
     fn no_preset_resembles_another() {
-        for one in all() {
-            for other in all().iter().filter(|other| other.name != one.name) {
-                assert_eq!(one.resemblance(&other.columns), Resemblance::None);
+        for one in all_presets() {
+            for other in all_presets().iter().filter(|other| other.name != one.name) {
+                assert_eq!(one.match_database(&other.columns), PresetMatch::None);
             }
         }
     }

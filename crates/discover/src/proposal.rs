@@ -1,21 +1,22 @@
 //! A proposed mapping: relations, their columns and their states, each with a confidence.
 
 use super::catalogue::Table;
-use super::evidence::{Certainty, Role, choose};
-use super::link::{Side, is_provider_key};
-use mapping::Source;
+use super::evidence::{Certainty, ColumnScoringRules, best_scoring_column};
+use super::link::{LinkedTableMapping, is_provider_idempotency_key};
+use mapping::ColumnRoleSource;
 
 /// The states of a payment whose outcome is not stored yet.
-pub(super) const UNFINISHED: &[&str] = &["created", "open", "unknown"];
+pub(super) const UNFINISHED_STATES: &[&str] = &["created", "open", "unknown"];
 
-/// The lease that is written unless a person names one. One that is too long only delays a resume.
-pub const ASSUMED_LEASE: &str = "15m";
+/// The lease duration that is configured unless a person names one. One that is too long only delays a resume.
+pub const ASSUMED_LEASE_DURATION: &str = "15m";
 
-/// The entry of the payments whose SQL stands for the column of `record.key`, where the two keys are not equal.
-pub const KEY_EXPRESSION: &str = "record.key";
+/// The mapping field for an SQL expression that replaces the column of `record.key`, where the payment and its
+/// idempotency record store the key differently.
+pub const IDEMPOTENCY_KEY_SQL_FIELD: &str = "record.key";
 
-/// The roles whose values are status words or settings, and not the names of columns.
-const NOT_COLUMNS: &[&str] = &[
+/// The fields of a table mapping whose values are status values or settings, and not the names of columns.
+const NON_COLUMN_MAPPING_FIELDS: &[&str] = &[
     "created",
     "open",
     "unknown",
@@ -32,51 +33,52 @@ const NOT_COLUMNS: &[&str] = &[
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
+pub struct ProposedFieldMapping {
     pub role: &'static str,
-    pub source: Source,
+    pub source: ColumnRoleSource,
     pub certainty: Certainty,
 }
 
-impl Entry {
-    /// One part of a `record` link or of `points`.
-    pub fn part(&self, name: &str) -> Option<&[String]> {
-        let Source::Parts(parts) = &self.source else {
+impl ProposedFieldMapping {
+    /// Returns one named part of a composite mapping field, such as the idempotency `record` link or the recovery
+    /// `points`.
+    pub fn named_part(&self, name: &str) -> Option<&[String]> {
+        let ColumnRoleSource::Parts(parts) = &self.source else {
             return None;
         };
         parts.get(name).map(Vec::as_slice)
     }
 }
 
-/// A relation of the reference schema, and where it was found.
+/// The proposed mapping of one database table to a table of the reference schema, such as the payments or the outbox.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Relation {
-    /// Schema and name as SQL has to write them.
+pub struct ProposedTableMapping {
+    /// The table's schema and name, quoted for SQL.
     pub from: String,
-    /// The planner's estimate.
+    /// The planner's estimate of the number of rows.
     pub rows: f64,
     pub certainty: Certainty,
-    pub entries: Vec<Entry>,
-    /// Words of the status that could mean anything: no state has them.
+    pub entries: Vec<ProposedFieldMapping>,
+    /// The status values whose meaning is unclear, and which are mapped to no state.
     pub unnamed: Vec<String>,
 }
 
-/// What a database seems to hold.
+/// The proposed mapping of a database: which tables hold the payments, the idempotency keys and the outbox.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Proposal {
-    pub payments: Option<Relation>,
+    pub payments: Option<ProposedTableMapping>,
     /// The idempotency keys; their table may be that of the payments.
-    pub records: Option<Relation>,
-    pub outbox: Option<Relation>,
-    /// Only in the mapping that is written; see `Discovery::mapping`.
-    pub orders: Option<Relation>,
-    /// Adyen's notifications. They too are only in the mapping that is written.
-    pub events: Option<Relation>,
+    pub records: Option<ProposedTableMapping>,
+    pub outbox: Option<ProposedTableMapping>,
+    /// The orders table. It is set only in the final mapping that is written to the configuration.
+    pub orders: Option<ProposedTableMapping>,
+    /// The table of Adyen's notifications. It is set only in the final mapping that is written to the configuration.
+    pub events: Option<ProposedTableMapping>,
 }
 
 impl Proposal {
-    /// Whether the payment row carries its own key.
-    pub fn key_is_on_payment(&self) -> bool {
+    /// Whether the idempotency key is stored on the payment row itself.
+    pub fn is_key_on_payment_row(&self) -> bool {
         self.records
             .as_ref()
             .zip(self.payments.as_ref())
@@ -84,89 +86,100 @@ impl Proposal {
     }
 
     /// The idempotency keys, if they have a table of their own.
-    pub fn separate_records(&self) -> Option<&Relation> {
-        self.records.as_ref().filter(|_| !self.key_is_on_payment())
+    pub fn separate_idempotency_mapping(&self) -> Option<&ProposedTableMapping> {
+        self.records
+            .as_ref()
+            .filter(|_| !self.is_key_on_payment_row())
     }
 
     pub(super) fn has_unfinished_payments(&self) -> bool {
-        self.payments
-            .as_ref()
-            .is_some_and(|payments| UNFINISHED.iter().any(|state| payments.get(state).is_some()))
+        self.payments.as_ref().is_some_and(|payments| {
+            UNFINISHED_STATES
+                .iter()
+                .any(|state| payments.get(state).is_some())
+        })
     }
 
-    /// Whether the service seems to write its payment row only when it finishes.
-    pub fn inserts_payment(&self) -> bool {
-        self.has_both_tables() && !self.has_unfinished_payments()
+    /// Whether the service seems to insert its payment row only when it completes the request.
+    pub fn inserts_payment_on_completion(&self) -> bool {
+        self.has_payment_and_idempotency_tables() && !self.has_unfinished_payments()
     }
 
-    pub fn lacks_link(&self) -> bool {
+    pub fn lacks_idempotency_link(&self) -> bool {
         let link = self.payments.as_ref().and_then(|found| found.get("record"));
-        self.has_both_tables() && link.is_none()
+        self.has_payment_and_idempotency_tables() && link.is_none()
     }
 
-    fn has_both_tables(&self) -> bool {
-        self.payments.is_some() && self.separate_records().is_some()
+    fn has_payment_and_idempotency_tables(&self) -> bool {
+        self.payments.is_some() && self.separate_idempotency_mapping().is_some()
     }
 
-    /// Whether the records say when a lease began, but nothing says how long it lasts.
+    /// Whether the idempotency records say when a lease began, but nothing says how long it lasts.
     pub fn needs_lease_duration(&self) -> bool {
-        self.separate_records().is_some_and(|records| {
+        self.separate_idempotency_mapping().is_some_and(|records| {
             let has = |role| records.get(role).is_some();
             has("locked_at") && !has("lease_until") && !has("lease")
         })
     }
 
-    /// Sets a long lease where none is known, and returns it.
-    pub fn assume_lease(&mut self) -> Option<&'static str> {
+    /// Sets a long lease duration for the idempotency records if none is known, and returns it.
+    pub fn assume_lease_duration(&mut self) -> Option<&'static str> {
         let is_needed = self.needs_lease_duration();
         let records = self.records.as_mut().filter(|_| is_needed)?;
         records.set(
             "lease",
-            Source::One(ASSUMED_LEASE.to_owned()),
+            ColumnRoleSource::One(ASSUMED_LEASE_DURATION.to_owned()),
             Certainty::Sure,
         );
-        Some(ASSUMED_LEASE)
+        Some(ASSUMED_LEASE_DURATION)
     }
 
-    /// Whether `[finish]` can write the payments. Nothing can be written to a SELECT.
-    pub fn is_writable(&self) -> bool {
-        !self.payments.as_ref().is_some_and(Relation::is_select)
+    /// Whether a resume can write to the payments. It cannot if they are mapped as a SELECT.
+    pub fn has_writable_payments(&self) -> bool {
+        !self
+            .payments
+            .as_ref()
+            .is_some_and(ProposedTableMapping::is_select)
     }
 
-    pub fn has_provider_key(&self) -> bool {
+    pub fn has_provider_idempotency_key(&self) -> bool {
         let mut relations = self.payments.iter().chain(&self.records);
         relations.any(|relation| relation.get("provider_key").is_some())
     }
 
-    /// Removes the link, and the role of the records that was guessed for its sake.
-    pub fn remove_link(&mut self) {
+    /// Removes the link between payments and idempotency records, and unmaps the records' column that was guessed only
+    /// for that link.
+    pub fn remove_idempotency_link(&mut self) {
         let link = self.payments.as_mut().and_then(|payments| {
-            payments.remove(KEY_EXPRESSION);
+            payments.remove(IDEMPOTENCY_KEY_SQL_FIELD);
             payments.remove("record")
         });
         if let Some((link, records)) = link.zip(self.records.as_mut()) {
             for role in ["id", "payment_id"] {
-                if link.part(role).is_some() {
+                if link.named_part(role).is_some() {
                     records.remove(role);
                 }
             }
         }
     }
 
-    /// The records and the payments, if they are two tables.
-    pub(super) fn sides<'a>(&'a mut self, tables: &'a [Table]) -> Option<(Side<'a>, Side<'a>)> {
-        if self.key_is_on_payment() {
+    /// Returns the idempotency table and the payments table with their mappings, if they are two different tables.
+    pub(super) fn idempotency_and_payment_tables<'a>(
+        &'a mut self,
+        tables: &'a [Table],
+    ) -> Option<(LinkedTableMapping<'a>, LinkedTableMapping<'a>)> {
+        if self.is_key_on_payment_row() {
             return None;
         }
-        let side = |relation: &'a mut Relation| {
+        let side = |relation: &'a mut ProposedTableMapping| {
             let table = tables.iter().find(|table| table.written == relation.from)?;
-            Some(Side { table, relation })
+            Some(LinkedTableMapping { table, relation })
         };
         side(self.records.as_mut()?).zip(side(self.payments.as_mut()?))
     }
 }
 
-impl Relation {
+impl ProposedTableMapping {
     pub fn new(table: &Table, certainty: Certainty) -> Self {
         Self {
             from: table.written.clone(),
@@ -177,34 +190,35 @@ impl Relation {
         }
     }
 
-    pub fn get(&self, role: &str) -> Option<&Entry> {
+    pub fn get(&self, role: &str) -> Option<&ProposedFieldMapping> {
         self.entries.iter().find(|entry| entry.role == role)
     }
 
-    /// The column that stands for a role.
+    /// Returns the column that is mapped to a field such as `amount`.
     pub fn column(&self, role: &str) -> Option<&str> {
-        let Source::One(column) = &self.get(role)?.source else {
+        let ColumnRoleSource::One(column) = &self.get(role)?.source else {
             return None;
         };
         Some(column)
     }
 
-    /// The columns or status words of a role; none if it is not proposed.
-    pub fn words(&self, role: &str) -> &[String] {
-        self.get(role).map_or(&[], |entry| entry.source.words())
+    /// Returns the columns or status values that are mapped to a field, or none if the field is not mapped.
+    pub fn mapped_values(&self, role: &str) -> &[String] {
+        self.get(role)
+            .map_or(&[], |entry| entry.source.column_names_or_status_values())
     }
 
-    /// The column of a role as SQL has to write it.
-    pub(super) fn expression(&self, table: &Table, role: &str) -> Option<String> {
+    /// Returns the column that is mapped to a field, quoted for SQL.
+    pub(super) fn quoted_column(&self, table: &Table, role: &str) -> Option<String> {
         Some(table.column(self.column(role)?)?.written.clone())
     }
 
-    /// The column or expression of a role. In an expression the table has the alias `t`.
-    pub(super) fn sql(&self, table: &Table, role: &str) -> Option<String> {
-        if let Source::Sql(sql) = &self.get(role)?.source {
+    /// Returns the column or SQL expression that is mapped to a field. In an expression the table has the alias `t`.
+    pub(super) fn mapped_field_sql(&self, table: &Table, role: &str) -> Option<String> {
+        if let ColumnRoleSource::Sql(sql) = &self.get(role)?.source {
             return Some(sql.clone());
         }
-        self.expression(table, role)
+        self.quoted_column(table, role)
     }
 
     /// Whether `from` is a SELECT, which nothing can write to.
@@ -212,28 +226,34 @@ impl Relation {
         self.from.starts_with("SELECT ")
     }
 
-    /// Marks a proposed role as sure.
-    pub fn confirm(&mut self, role: &str) {
+    /// Marks the proposed mapping of a field as certain.
+    pub fn mark_field_certain(&mut self, role: &str) {
         if let Some(entry) = self.entries.iter_mut().find(|entry| entry.role == role) {
             entry.certainty = Certainty::Sure;
         }
     }
 
-    pub(super) fn role_of(&self, column: &str) -> Option<&'static str> {
+    pub(super) fn field_mapped_to_column(&self, column: &str) -> Option<&'static str> {
         self.entries
             .iter()
-            .filter(|entry| !NOT_COLUMNS.contains(&entry.role))
-            .find(|entry| entry.source.words().iter().any(|name| name == column))
+            .filter(|entry| !NON_COLUMN_MAPPING_FIELDS.contains(&entry.role))
+            .find(|entry| {
+                entry
+                    .source
+                    .column_names_or_status_values()
+                    .iter()
+                    .any(|name| name == column)
+            })
             .map(|entry| entry.role)
     }
 
     /// The condition under which a row is in one of these states.
-    pub fn condition(&self, table: &Table, states: &[&str]) -> Option<String> {
+    pub fn sql_condition_for_states(&self, table: &Table, states: &[&str]) -> Option<String> {
         let mut words = Vec::new();
         let mut conditions = Vec::new();
         for entry in states.iter().filter_map(|state| self.get(state)) {
-            words.extend_from_slice(entry.source.words());
-            if let Source::Where(condition) = &entry.source {
+            words.extend_from_slice(entry.source.column_names_or_status_values());
+            if let ColumnRoleSource::Where(condition) = &entry.source {
                 conditions.push(condition.clone());
             }
         }
@@ -242,61 +262,70 @@ impl Relation {
             .and_then(|status| table.column(status))
             .filter(|_| !words.is_empty())
         {
-            conditions.push(status.is_one_of(&words));
+            conditions.push(status.in_list_sql(&words));
         }
         (!conditions.is_empty()).then(|| conditions.join(" OR "))
     }
 
-    /// Proposes a role, in place of an earlier proposal for it.
-    pub fn set(&mut self, role: &'static str, source: Source, certainty: Certainty) {
+    /// Proposes the mapping of a field, replacing any earlier proposal for it.
+    pub fn set(&mut self, role: &'static str, source: ColumnRoleSource, certainty: Certainty) {
         self.remove(role);
-        self.entries.push(Entry {
+        self.entries.push(ProposedFieldMapping {
             role,
             source,
             certainty,
         });
     }
 
-    /// Proposes the status words of a state. Without any, the state is removed.
-    pub fn set_words(&mut self, state: &'static str, words: Vec<String>, certainty: Certainty) {
+    /// Proposes the status values that mean a state. With no values, the state is removed from the table mapping.
+    pub fn set_status_values(
+        &mut self,
+        state: &'static str,
+        words: Vec<String>,
+        certainty: Certainty,
+    ) {
         if words.is_empty() {
             self.remove(state);
         } else {
-            self.set(state, Source::Many(words), certainty);
+            self.set(state, ColumnRoleSource::Many(words), certainty);
         }
     }
 
-    pub fn remove(&mut self, role: &str) -> Option<Entry> {
+    pub fn remove(&mut self, role: &str) -> Option<ProposedFieldMapping> {
         let position = self.entries.iter().position(|entry| entry.role == role)?;
         Some(self.entries.remove(position))
     }
 
-    /// Takes a column's role away, so that it can be given another.
-    pub(super) fn remove_column(&mut self, column: &str) {
-        if let Some(role) = self.role_of(column) {
+    /// Removes a column from the table mapping, so that it can be mapped to another field.
+    pub(super) fn unmap_column(&mut self, column: &str) {
+        if let Some(role) = self.field_mapped_to_column(column) {
             self.remove(role);
         }
     }
 
     /// Looks for a column with the idempotency key that was sent to the provider.
-    pub(super) fn put_provider_key(&mut self, table: &Table) {
-        let column = table
-            .columns
-            .iter()
-            .find(|column| is_provider_key(column) && self.role_of(&column.name).is_none());
+    pub(super) fn guess_provider_key_column(&mut self, table: &Table) {
+        let column = table.columns.iter().find(|column| {
+            is_provider_idempotency_key(column)
+                && self.field_mapped_to_column(&column.name).is_none()
+        });
         if let Some(column) = column {
             // `gateway_key` may just as well name the gateway.
-            let certainty = if super::records::says_idempotency(column) {
+            let certainty = if super::records::mentions_idempotency(column) {
                 Certainty::Sure
             } else {
                 Certainty::Unsure
             };
-            self.set("provider_key", Source::One(column.name.clone()), certainty);
+            self.set(
+                "provider_key",
+                ColumnRoleSource::One(column.name.clone()),
+                certainty,
+            );
         }
     }
 
-    /// Looks for the column of each role that has none yet; a column has one role.
-    pub(super) fn fill(&mut self, table: &Table, roles: &[&Role]) {
+    /// Guesses the column for each of these fields that is not mapped yet. A column is mapped to at most one field.
+    pub(super) fn guess_unmapped_fields(&mut self, table: &Table, roles: &[&ColumnScoringRules]) {
         for role in roles {
             if self.get(role.name).is_some() {
                 continue;
@@ -310,8 +339,12 @@ impl Relation {
             if ["order_id", "provider"].contains(&role.name) {
                 taken.extend(table.ids.iter().map(|place| place.column.as_str()));
             }
-            if let Some((column, certainty)) = choose(role, table, &taken) {
-                self.set(role.name, Source::One(column.name.clone()), certainty);
+            if let Some((column, certainty)) = best_scoring_column(role, table, &taken) {
+                self.set(
+                    role.name,
+                    ColumnRoleSource::One(column.name.clone()),
+                    certainty,
+                );
             }
         }
     }

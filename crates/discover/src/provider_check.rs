@@ -1,37 +1,41 @@
 //! Asks the configured provider about a few recent paid payments, so that the proposal can be checked against its charges.
 
-use crate::{Discovery, FoundCharge, Inspector, Learned, PaidPayment};
-use pgconnect::Variable;
-use provider::{Adapter, HttpProvider, Limits};
+use crate::{ChargeComparisonFindings, Discovery, FoundCharge, Inspector, PaidPayment};
+use pgconnect::EnvVarReader;
+use provider::{Adapter, HttpProvider, ProviderRequestLimits};
 
-/// The facts learned from the provider's charges, and the lines that report them.
+/// The findings from comparing payments with the provider's charges, and the lines that report them.
 #[derive(Debug, Clone, Default)]
-pub struct Report {
-    pub learned: Learned,
+pub struct ProviderCheckReport {
+    pub learned: ChargeComparisonFindings,
     pub lines: Vec<String>,
 }
 
-/// A provider that cannot be asked is reported, and the mapping is written without it.
-pub async fn from_provider(
+/// Checks the proposed table mapping against the provider's charges. If the provider cannot be asked, that is reported
+/// and the mapping is written unchecked.
+pub async fn check_mapping_with_provider(
     inspector: &Inspector<'_>,
     found: &mut Discovery,
     adapter: &Adapter,
-    variable: Variable<'_>,
-) -> Report {
+    variable: EnvVarReader<'_>,
+) -> ProviderCheckReport {
     let name = &adapter.name;
-    let not_asked = |why: String| Report {
+    let not_asked = |why: String| ProviderCheckReport {
         lines: vec![format!(
             "The mapping was not checked against {name}: {why}."
         )],
-        ..Report::default()
+        ..ProviderCheckReport::default()
     };
-    let provider = match HttpProvider::open(adapter.clone(), variable, Limits::default()) {
-        Ok(provider) => provider,
-        Err(why) => return not_asked(format!("{why}. Correct that and run init again")),
-    };
-    inspector.find_stored_ids(found, &provider).await;
-    let sample = inspector.sample_paid(found).await;
-    let payments = sample.payments();
+    let provider =
+        match HttpProvider::open(adapter.clone(), variable, ProviderRequestLimits::default()) {
+            Ok(provider) => provider,
+            Err(why) => return not_asked(format!("{why}. Correct that and run init again")),
+        };
+    inspector
+        .find_id_columns_via_provider(found, &provider)
+        .await;
+    let sample = inspector.sample_paid_payments(found).await;
+    let payments = sample.payments_to_look_up();
     if payments.is_empty() {
         return not_asked("no paid payment has a provider id yet".to_owned());
     }
@@ -46,7 +50,7 @@ pub async fn from_provider(
     if known == 0 {
         let mut reasons = payments
             .iter()
-            .map(|one| adapter.unsupported_id(&one.provider_ref));
+            .map(|one| adapter.explain_unsupported_id(&one.provider_ref));
         if let Some(Some(why)) = reasons.next().filter(|_| reasons.all(|why| why.is_some())) {
             return not_asked(why.trim_end_matches('.').to_owned());
         }
@@ -55,22 +59,25 @@ pub async fn from_provider(
              is for the right account and mode"
         ));
     }
-    let learned = found.learn(&sample, &charges);
+    let learned = found.compare_payments_with_charges(&sample, &charges);
     let mut lines = vec![format!(
         "{name} found {known} of {asked} recent paid payments."
     )];
-    lines.extend(describe(&learned));
-    Report { learned, lines }
+    lines.extend(describe_charge_comparison(&learned));
+    ProviderCheckReport { learned, lines }
 }
 
-/// Asks on the key's own account, and then on each connected account that the row names.
+/// Looks a payment's charge up on the API key's own account, and then on each connected account that the row names.
 async fn find_charge(
     provider: &HttpProvider,
     payment: &PaidPayment,
 ) -> Result<Option<FoundCharge>, String> {
     let connected = payment.accounts.iter().map(Some);
     for account in std::iter::once(None).chain(connected) {
-        if let Some(inspected) = provider.inspect(&payment.provider_ref, account).await? {
+        if let Some(inspected) = provider
+            .inspect_charge(&payment.provider_ref, account)
+            .await?
+        {
             return Ok(Some(FoundCharge {
                 charge: inspected.charge,
                 fields: inspected.fields,
@@ -81,7 +88,7 @@ async fn find_charge(
     Ok(None)
 }
 
-fn describe(learned: &Learned) -> Vec<String> {
+fn describe_charge_comparison(learned: &ChargeComparisonFindings) -> Vec<String> {
     let mut lines = Vec::new();
     if learned.links.is_empty() {
         lines.push(

@@ -4,65 +4,68 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::catalogue::{Column, Kind, Table};
+use super::catalogue::{Column, ColumnTypeKind, Table};
 use super::row::{self, Row};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
 /// The prefixes of Stripe's ids that lead to a charge. The most direct one comes first.
-const PREFIXES: &[&str] = &["pi", "ch", "py", SESSION, "in", "po"];
+const STRIPE_ID_PREFIXES: &[&str] = &["pi", "ch", "py", CHECKOUT_SESSION_PREFIX, "in", "po"];
 
-/// A Checkout Session exists before its payment intent does.
-const SESSION: &str = "cs";
+/// The id prefix of a Checkout Session, which exists before its payment intent does.
+const CHECKOUT_SESSION_PREFIX: &str = "cs";
 
-/// How deep in a JSON document an id is looked for.
-const DEEPEST: usize = 4;
+/// The maximum depth at which a provider id is looked for in a JSON document.
+const MAX_JSON_DEPTH: usize = 4;
 
-/// The most places that are combined into one expression.
-const MOST_PLACES: usize = 3;
+/// The maximum number of id columns or JSON fields that are combined into one expression.
+const MAX_ID_LOCATIONS: usize = 3;
 
 /// A column, or a field of its JSON document, that holds provider ids.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct IdPlace {
+pub struct ProviderIdLocation {
     pub column: String,
-    /// The keys that lead to the field; empty for the column itself.
+    /// The JSON keys that lead to the field. The list is empty for the column itself.
     path: Vec<String>,
-    /// Positions in [`PREFIXES`].
+    /// The prefixes of the ids that were found here, as positions in [`STRIPE_ID_PREFIXES`].
     prefixes: BTreeSet<usize>,
-    /// The numbers of the sampled rows that have an id here.
+    /// The indexes of the sampled rows that have a provider id in this column or JSON field.
     rows: BTreeSet<usize>,
 }
 
-/// The position of an id's prefix in [`PREFIXES`]. A word such as `in_progress` and a client secret are no ids.
-fn prefix(value: &str) -> Option<usize> {
+/// The position of an id's prefix in [`STRIPE_ID_PREFIXES`]. A word such as `in_progress` and a client secret are no ids.
+fn id_prefix_position(value: &str) -> Option<usize> {
     let (prefix, rest) = value.split_once('_')?;
     let is_id = rest.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         && rest
             .chars()
             .any(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
         && !rest.contains("_secret_");
-    PREFIXES.iter().position(|known| is_id && *known == prefix)
+    STRIPE_ID_PREFIXES
+        .iter()
+        .position(|known| is_id && *known == prefix)
 }
 
 pub(super) fn is_provider_id(value: &str) -> bool {
-    prefix(value).is_some()
+    id_prefix_position(value).is_some()
 }
 
 /// The SQL condition that a text is a provider id.
-pub(super) fn id_condition(expression: &str) -> String {
-    format!("{expression} ~ '^({})_'", PREFIXES.join("|"))
+pub(super) fn provider_id_condition(expression: &str) -> String {
+    format!("{expression} ~ '^({})_'", STRIPE_ID_PREFIXES.join("|"))
 }
 
-/// Every place that holds ids in these rows. Columns come before JSON fields, and direct ids before others.
-pub(super) fn find(table: &Table, rows: &[Row]) -> Vec<IdPlace> {
-    let mut places: Vec<IdPlace> = table
+/// Returns every column and JSON field that holds provider ids in these rows. Columns come before JSON fields, and
+/// direct charge ids before others.
+pub(super) fn find_provider_id_locations(table: &Table, rows: &[Row]) -> Vec<ProviderIdLocation> {
+    let mut places: Vec<ProviderIdLocation> = table
         .columns
         .iter()
-        .filter(|column| matches!(column.kind(), Kind::Text | Kind::Json))
-        .flat_map(|column| places_in(column, rows))
+        .filter(|column| matches!(column.kind(), ColumnTypeKind::Text | ColumnTypeKind::Json))
+        .flat_map(|column| id_locations_in_column(column, rows))
         .collect();
     places.sort_by_key(|place| {
         (
-            !place.is_column(),
+            !place.is_whole_column(),
             place.prefixes.first().copied(),
             std::cmp::Reverse(place.rows.len()),
             place.path.len(),
@@ -71,18 +74,18 @@ pub(super) fn find(table: &Table, rows: &[Row]) -> Vec<IdPlace> {
     places
 }
 
-fn places_in(column: &Column, rows: &[Row]) -> Vec<IdPlace> {
+fn id_locations_in_column(column: &Column, rows: &[Row]) -> Vec<ProviderIdLocation> {
     let mut by_path: BTreeMap<Vec<String>, Vec<(usize, String)>> = BTreeMap::new();
     for (number, row) in rows.iter().enumerate() {
         let Some(stored) = row.get(&column.name) else {
             continue;
         };
         // SQL cannot follow a path into a JSON string, so only a text column is parsed.
-        let (document, paths) = if column.kind() == Kind::Json {
-            (stored.clone(), row::paths(stored))
+        let (document, paths) = if column.kind() == ColumnTypeKind::Json {
+            (stored.clone(), row::json_leaf_paths(stored))
         } else {
-            let document = row::parsed(stored);
-            let paths = [row::paths(&document), vec![Vec::new()]].concat();
+            let document = row::parse_embedded_json(stored);
+            let paths = [row::json_leaf_paths(&document), vec![Vec::new()]].concat();
             (document, paths)
         };
         for path in paths {
@@ -90,7 +93,7 @@ fn places_in(column: &Column, rows: &[Row]) -> Vec<IdPlace> {
             if let Some(id) = value
                 .and_then(Value::as_str)
                 .filter(|id| is_provider_id(id))
-                && path.len() <= DEEPEST
+                && path.len() <= MAX_JSON_DEPTH
                 && path.iter().all(|key| row::is_field_name(key))
             {
                 let ids = by_path.entry(path).or_default();
@@ -101,70 +104,82 @@ fn places_in(column: &Column, rows: &[Row]) -> Vec<IdPlace> {
     by_path
         .into_iter()
         .filter(|(_, ids)| are_mostly_distinct(ids))
-        .map(|(path, ids)| IdPlace {
+        .map(|(path, ids)| ProviderIdLocation {
             column: column.name.clone(),
             path,
-            prefixes: ids.iter().filter_map(|(_, id)| prefix(id)).collect(),
+            prefixes: ids
+                .iter()
+                .filter_map(|(_, id)| id_prefix_position(id))
+                .collect(),
             rows: ids.iter().map(|(number, _)| *number).collect(),
         })
         .collect()
 }
 
-/// An id that many rows share, such as that of the payout which settled them, does not name a payment.
+/// Whether the ids are mostly distinct. An id that many rows share, such as that of the payout which settled them, does
+/// not identify a payment.
 fn are_mostly_distinct(ids: &[(usize, String)]) -> bool {
     let distinct: BTreeSet<&String> = ids.iter().map(|(_, id)| id).collect();
     distinct.len().saturating_mul(3) > ids.len()
 }
 
-/// The best place, followed by those that have an id where it has none.
-pub(super) fn source(table: &Table, places: &[&IdPlace]) -> Option<Source> {
+/// Builds the mapping of the provider id from the best column or JSON field, falling back to those that have an id in
+/// rows where it has none.
+pub(super) fn combine_provider_id_locations(
+    table: &Table,
+    places: &[&ProviderIdLocation],
+) -> Option<ColumnRoleSource> {
     let mut covered = BTreeSet::new();
     let mut chosen = Vec::new();
     for place in places {
         // Even if every sampled row is paid, a stuck one would have only its session.
-        let is_stored_first = place.is_column() && place.holds_sessions();
+        let is_stored_first = place.is_whole_column() && place.holds_only_checkout_sessions();
         if is_stored_first || !place.rows.is_subset(&covered) {
             covered.extend(&place.rows);
             chosen.push(*place);
         }
     }
-    chosen.truncate(MOST_PLACES);
+    chosen.truncate(MAX_ID_LOCATIONS);
     match chosen.as_slice() {
         [] => None,
-        [only] if only.is_column() => Some(Source::One(only.column.clone())),
-        [only] => only.expression(table).map(Source::Sql),
+        [only] if only.is_whole_column() => Some(ColumnRoleSource::One(only.column.clone())),
+        [only] => only.sql_expression(table).map(ColumnRoleSource::Sql),
         several => {
             let parts: Vec<String> = several
                 .iter()
-                .filter_map(|place| place.expression(table))
+                .filter_map(|place| place.sql_expression(table))
                 .map(|part| format!("nullif({part}, '')"))
                 .collect();
-            Some(Source::Sql(format!("coalesce({})", parts.join(", "))))
+            Some(ColumnRoleSource::Sql(format!(
+                "coalesce({})",
+                parts.join(", ")
+            )))
         }
     }
 }
 
-impl IdPlace {
-    pub(super) fn is_column(&self) -> bool {
+impl ProviderIdLocation {
+    pub(super) fn is_whole_column(&self) -> bool {
         self.path.is_empty()
     }
 
-    pub(super) fn holds_sessions(&self) -> bool {
-        self.prefix_names().all(|prefix| prefix == SESSION)
+    pub(super) fn holds_only_checkout_sessions(&self) -> bool {
+        self.prefix_names()
+            .all(|prefix| prefix == CHECKOUT_SESSION_PREFIX)
     }
 
     fn prefix_names(&self) -> impl Iterator<Item = &'static str> {
         self.prefixes
             .iter()
-            .filter_map(|position| PREFIXES.get(*position).copied())
+            .filter_map(|position| STRIPE_ID_PREFIXES.get(*position).copied())
     }
 
-    fn expression(&self, table: &Table) -> Option<String> {
+    fn sql_expression(&self, table: &Table) -> Option<String> {
         let column = table.column(&self.column)?;
         let Some((last, parents)) = self.path.split_last() else {
             return Some(column.written.clone());
         };
-        if column.kind() == Kind::Json {
+        if column.kind() == ColumnTypeKind::Json {
             let mut steps = vec![column.written.clone()];
             steps.extend(parents.iter().map(|key| format!("-> '{key}'")));
             steps.push(format!("->> '{last}'"));

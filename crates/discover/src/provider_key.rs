@@ -3,32 +3,33 @@
 use std::collections::BTreeSet;
 
 use payments::evidence::Observed;
-use rehearsal::history::{History, Operation, Part};
+use rehearsal::history::{OperationRowKind, PaymentHistorySample, SampledPaymentOperation};
 
 use super::evidence::Certainty::Sure;
-use super::{Discovery, Proposal, Relation, row};
-use mapping::Source;
+use super::{Discovery, Proposal, ProposedTableMapping, row};
+use mapping::ColumnRoleSource;
 
-/// The longest key for which a template is searched.
-const LONGEST_KEY: usize = 255;
+/// The maximum length of a provider idempotency key for which a template is searched.
+const MAX_KEY_LENGTH: usize = 255;
 
-/// With a single charge, a placeholder's value has to be this long to be no accident.
-const DISTINCTIVE_LENGTH: usize = 8;
+/// With a single charge, a placeholder's value must be at least this long, so that it does not match by chance.
+const MIN_DISTINCTIVE_LENGTH: usize = 8;
 
-/// One charge's key, and the values that the placeholders have for its payment.
-struct Example<'a> {
+/// The idempotency key of one provider charge, and the values that the template placeholders have for its payment.
+struct ProviderKeyExample<'a> {
     key: &'a str,
     values: Vec<&'a str>,
 }
 
 impl Proposal {
-    /// The placeholders that a template of the provider key can have with this mapping.
-    pub fn key_placeholders(&self) -> Vec<&'static str> {
+    /// Returns the placeholders that this table mapping allows in a template of the idempotency key sent to the
+    /// provider.
+    pub fn provider_key_placeholders(&self) -> Vec<&'static str> {
         let early_payments = self
             .payments
             .as_ref()
-            .filter(|_| !self.lacks_link() && !self.inserts_payment());
-        let with_order = early_payments.or(self.separate_records());
+            .filter(|_| !self.lacks_idempotency_link() && !self.inserts_payment_on_completion());
+        let with_order = early_payments.or(self.separate_idempotency_mapping());
         let sources = [
             ("{key}", self.records.as_ref(), "key"),
             ("{scope}", self.records.as_ref(), "scope"),
@@ -42,19 +43,23 @@ impl Proposal {
             .collect()
     }
 
-    /// Sets the template on the records, or on the payments if there are none.
-    pub fn set_key_template(&mut self, template: String) {
-        if let Some(relation) = self.key_holder(Part::Record) {
-            relation.set("provider_key", Source::Template(template), Sure);
+    /// Sets the template of the provider's idempotency key on the idempotency table's mapping, or on the payments' if
+    /// there is no such table.
+    pub fn set_provider_key_template(&mut self, template: String) {
+        if let Some(relation) = self.reset_provider_key_mapping(OperationRowKind::Record) {
+            relation.set("provider_key", ColumnRoleSource::Template(template), Sure);
         }
     }
 
-    /// Returns the relation that is to have the provider key, after removing any earlier guess.
-    fn key_holder(&mut self, part: Part) -> Option<&mut Relation> {
+    /// Returns the table mapping that is to hold the provider's idempotency key, after removing any earlier guess.
+    fn reset_provider_key_mapping(
+        &mut self,
+        part: OperationRowKind,
+    ) -> Option<&mut ProposedTableMapping> {
         for relation in self.payments.iter_mut().chain(&mut self.records) {
             relation.remove("provider_key");
         }
-        if part == Part::Record && self.separate_records().is_some() {
+        if part == OperationRowKind::Record && self.separate_idempotency_mapping().is_some() {
             self.records.as_mut()
         } else {
             self.payments.as_mut()
@@ -63,14 +68,14 @@ impl Proposal {
 }
 
 impl Discovery {
-    /// Maps the column or template that gives the key of every charge, and returns its name.
-    /// `charges` has the charge that was found for each operation.
-    pub fn learn_provider_key(
+    /// Maps the column or template that gives every charge's idempotency key, and returns its name. `charges` has the
+    /// provider's charge for each operation of `history`.
+    pub fn infer_provider_idempotency_key(
         &mut self,
-        history: &History,
+        history: &PaymentHistorySample,
         charges: &[Option<&Observed>],
     ) -> Option<String> {
-        let pairs: Vec<(&Operation, &str)> = history
+        let pairs: Vec<(&SampledPaymentOperation, &str)> = history
             .operations
             .iter()
             .zip(charges)
@@ -78,25 +83,27 @@ impl Discovery {
                 Some((operation, (*charge)?.provider_key.as_ref()?.as_str()))
             })
             .collect();
-        let names = self.proposal.key_placeholders();
-        let examples: Vec<Example<'_>> = pairs
+        let names = self.proposal.provider_key_placeholders();
+        let examples: Vec<ProviderKeyExample<'_>> = pairs
             .iter()
-            .map(|(operation, key)| Example {
+            .map(|(operation, key)| ProviderKeyExample {
                 key,
                 values: names
                     .iter()
-                    .map(|name| value_of(operation, name, history))
+                    .map(|name| placeholder_value(operation, name, history))
                     .collect(),
             })
             .collect();
-        if let Some(template) = find_template(&names, &examples) {
-            self.proposal.set_key_template(template.clone());
+        if let Some(template) = find_idempotency_key_template(&names, &examples) {
+            self.proposal.set_provider_key_template(template.clone());
             return Some(template);
         }
         let (first, _) = pairs.first()?;
-        let early = [Part::Record, Part::Payment]
+        let early = [OperationRowKind::Record, OperationRowKind::Payment]
             .into_iter()
-            .filter(|part| *part == Part::Record || !history.inserts_payment());
+            .filter(|part| {
+                *part == OperationRowKind::Record || !history.inserts_payment_row_on_completion()
+            });
         let mut columns = early.flat_map(|part| {
             first
                 .rows
@@ -114,19 +121,27 @@ impl Discovery {
                 value.as_deref() == Some(key)
             })
         })?;
-        let relation = self.proposal.key_holder(part)?;
-        relation.set("provider_key", Source::One(column.clone()), Sure);
+        let relation = self.proposal.reset_provider_key_mapping(part)?;
+        relation.set("provider_key", ColumnRoleSource::One(column.clone()), Sure);
         Some(format!("column {column}"))
     }
 }
 
-fn value_of<'a>(operation: &'a Operation, placeholder: &str, history: &History) -> &'a str {
+fn placeholder_value<'a>(
+    operation: &'a SampledPaymentOperation,
+    placeholder: &str,
+    history: &PaymentHistorySample,
+) -> &'a str {
     let record = &operation.detail.record;
     // Where the payment carries its own key, the operation is named by the payment's id.
     let own_key = || {
-        let table = history.tables.get(&Part::Payment)?;
+        let table = history.tables.get(&OperationRowKind::Payment)?;
         let column = table.own_key.as_ref()?;
-        operation.rows.get(&Part::Payment)?.get(column)?.as_str()
+        operation
+            .rows
+            .get(&OperationRowKind::Payment)?
+            .get(column)?
+            .as_str()
     };
     match placeholder {
         "{key}" => own_key().unwrap_or(record.id.key.as_str()),
@@ -136,30 +151,35 @@ fn value_of<'a>(operation: &'a Operation, placeholder: &str, history: &History) 
     }
 }
 
-/// Returns a template that gives every example's key. Earlier placeholders are preferred, and all to fixed text.
-fn find_template(names: &[&str], examples: &[Example<'_>]) -> Option<String> {
+/// Returns a template that gives every example's idempotency key. Earlier placeholders are preferred to later ones, and
+/// any placeholder to fixed text.
+fn find_idempotency_key_template(
+    names: &[&str],
+    examples: &[ProviderKeyExample<'_>],
+) -> Option<String> {
     let keys: Vec<&str> = examples.iter().map(|example| example.key).collect();
     let first = keys.first()?;
-    if keys.iter().any(|key| key.len() > LONGEST_KEY) {
+    if keys.iter().any(|key| key.len() > MAX_KEY_LENGTH) {
         return None;
     }
-    let template = complete(names, examples, &keys, &mut BTreeSet::new())?;
+    let template = template_for_key_suffixes(names, examples, &keys, &mut BTreeSet::new())?;
     let identifies = |(nth, name): (usize, &&str)| {
         let is_distinctive = keys.iter().any(|key| key != first)
             || examples.iter().all(|one| {
                 one.values
                     .get(nth)
-                    .is_some_and(|value| value.len() >= DISTINCTIVE_LENGTH)
+                    .is_some_and(|value| value.len() >= MIN_DISTINCTIVE_LENGTH)
             });
         *name != "{scope}" && template.contains(name) && is_distinctive
     };
     names.iter().enumerate().any(identifies).then_some(template)
 }
 
-/// Returns the template of what is left of each key. `dead_ends` holds the lengths at which there is none.
-fn complete(
+/// Returns a template for the unmatched rest of each idempotency key. `dead_ends` holds the remaining lengths for which
+/// there is none.
+fn template_for_key_suffixes(
     names: &[&str],
-    examples: &[Example<'_>],
+    examples: &[ProviderKeyExample<'_>],
     rests: &[&str],
     dead_ends: &mut BTreeSet<Vec<usize>>,
 ) -> Option<String> {
@@ -174,14 +194,14 @@ fn complete(
             rest.strip_prefix(example.values.get(nth).filter(|value| !value.is_empty())?)
         });
         if let Some(after) = after.collect::<Option<Vec<&str>>>()
-            && let Some(tail) = complete(names, examples, &after, dead_ends)
+            && let Some(tail) = template_for_key_suffixes(names, examples, &after, dead_ends)
         {
             return Some(format!("{name}{tail}"));
         }
     }
     let letter = rests.first()?.chars().next()?;
     let after: Option<Vec<&str>> = rests.iter().map(|rest| rest.strip_prefix(letter)).collect();
-    let tail = complete(names, examples, &after?, dead_ends)?;
+    let tail = template_for_key_suffixes(names, examples, &after?, dead_ends)?;
     let doubled = ['{', '}'].contains(&letter).then_some(letter);
     Some(
         std::iter::once(letter)
@@ -196,14 +216,14 @@ mod tests {
     use super::*;
 
     fn template(examples: &[(&str, [&str; 3])]) -> Option<String> {
-        let examples: Vec<Example<'_>> = examples
+        let examples: Vec<ProviderKeyExample<'_>> = examples
             .iter()
-            .map(|(key, values)| Example {
+            .map(|(key, values)| ProviderKeyExample {
                 key,
                 values: values.to_vec(),
             })
             .collect();
-        find_template(&["{key}", "{scope}", "{payment}"], &examples)
+        find_idempotency_key_template(&["{key}", "{scope}", "{payment}"], &examples)
     }
 
     #[test]

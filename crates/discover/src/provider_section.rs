@@ -1,11 +1,11 @@
 //! `[providers.NAME]`: which provider the payments go to, the text of its section, and its links.
 
 use crate::{Discovery, STRIPE};
-use payments::links::{LinkColumn, Links};
+use payments::links::{ChargeLinkColumn, Links};
 use provider::Adapter;
 use toml_edit::{DocumentMut, InlineTable, Item, TableLike};
 
-pub const STRIPE_SECTION: &str = "\
+pub const STRIPE_SECTION_TEMPLATE: &str = "\
 ## Without a provider, nothing can be looked up. Create a restricted Stripe key that may only read, put it into the
 ## environment variable below, remove one # from the next two lines, and run `unstuck init` again.
 # [providers.stripe]
@@ -13,7 +13,7 @@ pub const STRIPE_SECTION: &str = "\
 ## Stripe is a guess from your data. For another provider, see docs/providers.md.
 ";
 
-const OTHER_SECTION: &str = "\
+const GENERIC_PROVIDER_TEMPLATE: &str = "\
 ## Without a provider, nothing can be looked up. docs/providers.md lists the adapters. Fill in this section,
 ## remove one # from its lines, and run `unstuck init` again.
 # [providers.acquirer]
@@ -21,7 +21,7 @@ const OTHER_SECTION: &str = "\
 # base_url = \"https://provider.example/api\"
 ";
 
-/// Whether the ids, the methods or the name of the id's column show that Stripe is used.
+/// Whether the provider ids, the payment method names or the name of the provider id column show that Stripe is used.
 pub fn uses_stripe(found: &Discovery) -> bool {
     let related = &found.related;
     let payments = found.proposal.payments.as_ref();
@@ -30,16 +30,19 @@ pub fn uses_stripe(found: &Discovery) -> bool {
         || related
             .methods
             .as_ref()
-            .is_some_and(|methods| methods.mentions(STRIPE))
+            .is_some_and(|methods| methods.mentions_provider(STRIPE))
         || column.is_some_and(|name| name.to_lowercase().contains(STRIPE))
 }
 
 /// The configured provider that the payments go to, if that is clear.
-pub fn choose<'a>(providers: &'a [Adapter], found: &Discovery) -> Option<&'a Adapter> {
+pub fn choose_configured_provider<'a>(
+    providers: &'a [Adapter],
+    found: &Discovery,
+) -> Option<&'a Adapter> {
     if let [only] = providers {
         return Some(only);
     }
-    let known = found.known_providers();
+    let known = found.detected_provider_adapters();
     let mut named = providers.iter().filter(|adapter| {
         if uses_stripe(found) {
             adapter.name.as_str().to_lowercase().contains(STRIPE)
@@ -51,44 +54,45 @@ pub fn choose<'a>(providers: &'a [Adapter], found: &Discovery) -> Option<&'a Ada
     named.next().is_none().then_some(first)
 }
 
-/// The section for the rows of a method: one that has the method's name, else one with its adapter, else a future one.
-pub fn section_name(providers: &[Adapter], kind: &str, method: &str) -> String {
+/// Returns the name of the provider section for a payment method: a section with the method's name, else one with its
+/// adapter, else the name that a new section would get.
+pub fn section_name_for_method(providers: &[Adapter], kind: &str, method: &str) -> String {
     let by_name = providers.iter().find(|one| one.name.as_str() == method);
     let configured = by_name.or_else(|| providers.iter().find(|one| one.kind == kind));
     configured.map_or_else(|| kind.to_owned(), |adapter| adapter.name.to_string())
 }
 
 /// The adapters of the recognised providers that the configuration lacks.
-pub fn missing(providers: &[Adapter], found: &Discovery) -> Vec<&'static str> {
+pub fn unconfigured_adapters(providers: &[Adapter], found: &Discovery) -> Vec<&'static str> {
     let is_missing = |kind: &&str| {
         !providers
             .iter()
             .any(|one| one.kind == *kind || one.name.as_str() == *kind)
     };
     found
-        .known_providers()
+        .detected_provider_adapters()
         .into_iter()
         .filter(is_missing)
         .collect()
 }
 
 /// The commented-out sections for a configuration without a provider.
-pub fn commented(found: &Discovery) -> String {
-    let stripe = uses_stripe(found).then(|| STRIPE_SECTION.to_owned());
+pub fn commented_provider_sections(found: &Discovery) -> String {
+    let stripe = uses_stripe(found).then(|| STRIPE_SECTION_TEMPLATE.to_owned());
     let known = found
-        .known_providers()
+        .detected_provider_adapters()
         .into_iter()
-        .filter_map(known_section);
+        .filter_map(commented_adapter_section);
     let sections: Vec<String> = stripe.into_iter().chain(known).collect();
     if sections.is_empty() {
-        OTHER_SECTION.to_owned()
+        GENERIC_PROVIDER_TEMPLATE.to_owned()
     } else {
         sections.join("\n")
     }
 }
 
-fn known_section(kind: &str) -> Option<String> {
-    let adapter = provider::built_in(kind)?;
+fn commented_adapter_section(kind: &str) -> Option<String> {
+    let adapter = provider::built_in_adapter(kind)?;
     let auth = adapter.auth?;
     let mut lines = vec![
         format!(
@@ -108,9 +112,10 @@ fn known_section(kind: &str) -> Option<String> {
     Some(lines.join("\n") + "\n")
 }
 
-/// Adds `links` to a provider's section that has none.
-pub fn add_links(document: &mut DocumentMut, provider: &str, links: &Links) {
-    let section = section_of(document, provider);
+/// Adds the `links` setting, which ties charge fields to our columns, to a provider's configuration section that has
+/// none.
+pub fn add_charge_links_setting(document: &mut DocumentMut, provider: &str, links: &Links) {
+    let section = provider_section_mut(document, provider);
     let Some(section) =
         section.filter(|section| !section.contains_key("links") && !links.is_empty())
     else {
@@ -123,16 +128,20 @@ pub fn add_links(document: &mut DocumentMut, provider: &str, links: &Links) {
     section.insert("links", Item::Value(table.into()));
 }
 
-/// Says in a provider's section which of our ids is its reference, unless the section does so already.
-pub fn add_reference(document: &mut DocumentMut, provider: &str, column: LinkColumn) {
+/// Adds the `reference` setting, which says which of our ids the provider knows a payment by, unless the provider's
+/// section has it.
+pub fn add_reference_setting(document: &mut DocumentMut, provider: &str, column: ChargeLinkColumn) {
     if let Some(section) =
-        section_of(document, provider).filter(|one| !one.contains_key("reference"))
+        provider_section_mut(document, provider).filter(|one| !one.contains_key("reference"))
     {
         section.insert("reference", toml_edit::value(column.to_string()));
     }
 }
 
-fn section_of<'d>(document: &'d mut DocumentMut, provider: &str) -> Option<&'d mut dyn TableLike> {
+fn provider_section_mut<'d>(
+    document: &'d mut DocumentMut,
+    provider: &str,
+) -> Option<&'d mut dyn TableLike> {
     let providers = document.get_mut("providers")?.as_table_like_mut()?;
     providers.get_mut(provider)?.as_table_like_mut()
 }

@@ -4,28 +4,28 @@ use std::collections::HashSet;
 
 use super::Discovery;
 use super::catalogue::Table;
-use super::lexicon::Sense as S;
-use super::names::{comment_senses, senses, weigh};
+use super::lexicon::WordMeaning as S;
+use super::names::{comment_meanings, name_meanings, sum_meaning_weights};
 use super::proposal::Proposal;
 use monitor::store_error::StoreError;
-use store::reading::{Given, Reading};
+use store::reading::{ReadOnlyConnection, SqlParameter};
 use store::rows;
-use store::rows::{Field, Reader};
+use store::rows::{Field, ResultRowReader};
 
-/// Every table's name and columns: quick on 10,000 tables.
-const NAMES: &str = include_str!("names.sql");
+/// The query for every table's name and columns. It is fast even with 10,000 tables.
+const TABLE_NAMES_SQL: &str = include_str!("names.sql");
 
-/// Types, defaults, checks, keys, indexes and comments, for some tables.
-const TABLES: &str = include_str!("tables.sql");
+/// The query for the types, defaults, checks, keys, indexes and comments of selected tables.
+const TABLE_DETAILS_SQL: &str = include_str!("tables.sql");
 
-/// How many tables are read closely.
-pub const MOST_SAMPLED_TABLES: usize = 150;
+/// The maximum number of tables that are read in detail.
+pub const MAX_DETAILED_TABLES: usize = 150;
 
-/// How many foreign keys are followed from those tables: to the order, and on to its event or customer.
-const HOPS: usize = 2;
+/// How many foreign keys in a row are followed from the selected tables: to the order, and on to its event or customer.
+const MAX_FOREIGN_KEY_HOPS: usize = 2;
 
 /// The scores of names, used only to choose which tables are read in detail.
-const PROMISES: &[(S, i32)] = &[
+const NAME_RELEVANCE_SCORES: &[(S, i32)] = &[
     (S::Payment, 6),
     (S::Idempotency, 8),
     (S::Outbox, 8),
@@ -43,7 +43,7 @@ const PROMISES: &[(S, i32)] = &[
     (S::Order, 1),
 ];
 
-struct Outline {
+struct TableSummary {
     database: String,
     id: i64,
     name: String,
@@ -52,72 +52,76 @@ struct Outline {
     columns: Vec<String>,
 }
 
-rows! { Outline { database, id, name, written, comment, columns } }
+rows! { TableSummary { database, id, name, written, comment, columns } }
 
 impl Field for Table {
-    fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
-        reader.document(column)
+    fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
+        reader.read_json_column(column)
     }
 }
 
-impl Outline {
-    fn promise(&self) -> i32 {
-        let mut reported = senses(&self.name);
+impl TableSummary {
+    fn relevance_score(&self) -> i32 {
+        let mut reported = name_meanings(&self.name);
         reported.extend(
             self.comment
                 .as_deref()
-                .map(comment_senses)
+                .map(comment_meanings)
                 .unwrap_or_default(),
         );
         let columns: Vec<_> = self
             .columns
             .iter()
-            .flat_map(|column| senses(column))
+            .flat_map(|column| name_meanings(column))
             .collect();
-        weigh(PROMISES, &reported)
+        sum_meaning_weights(NAME_RELEVANCE_SCORES, &reported)
             .saturating_mul(2)
-            .saturating_add(weigh(PROMISES, &columns))
+            .saturating_add(sum_meaning_weights(NAME_RELEVANCE_SCORES, &columns))
     }
 }
 
-/// The tables that may hold payments, keys or events, and how many there are in all.
-pub(super) async fn everything(reading: &mut Reading) -> Result<Discovery, StoreError> {
-    let mut outlines: Vec<Outline> = reading.own(NAMES, &[]).await?;
+/// Reads the tables that may hold payments, idempotency keys or outbox events, and counts all tables.
+pub(super) async fn read_catalogue(
+    reading: &mut ReadOnlyConnection,
+) -> Result<Discovery, StoreError> {
+    let mut outlines: Vec<TableSummary> = reading.query_catalogue(TABLE_NAMES_SQL, &[]).await?;
     let all = outlines.len();
     let database = outlines
         .first()
         .map(|outline| outline.database.clone())
         .unwrap_or_default();
-    outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.promise()));
+    outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.relevance_score()));
     let ids = outlines
         .iter()
-        .take(MOST_SAMPLED_TABLES)
+        .take(MAX_DETAILED_TABLES)
         .map(|outline| outline.id.to_string())
         .collect();
-    let mut tables: Vec<Table> = reading.own(TABLES, &[Given::Texts(ids)]).await?;
-    for _ in 0..HOPS {
-        let missing = missing_parents(&tables, &outlines);
+    let mut tables: Vec<Table> = reading
+        .query_catalogue(TABLE_DETAILS_SQL, &[SqlParameter::Texts(ids)])
+        .await?;
+    for _ in 0..MAX_FOREIGN_KEY_HOPS {
+        let missing = unread_parent_table_ids(&tables, &outlines);
         if !missing.is_empty() {
             tables.extend(
                 reading
-                    .own::<Table>(TABLES, &[Given::Texts(missing)])
+                    .query_catalogue::<Table>(TABLE_DETAILS_SQL, &[SqlParameter::Texts(missing)])
                     .await?,
             );
         }
     }
-    super::shards::count_rows(&mut tables, reading).await?;
+    super::shards::sum_shard_row_estimates(&mut tables, reading).await?;
     Ok(Discovery {
         database,
         all,
         tables,
         proposal: Proposal::default(),
-        orders: super::Orders::default(),
-        related: super::Related::default(),
+        orders: super::PaidOrderCounts::default(),
+        related: super::RelatedPaymentData::default(),
     })
 }
 
-/// The ids of the tables that these refer to and that have not been read.
-fn missing_parents(tables: &[Table], outlines: &[Outline]) -> Vec<String> {
+/// Returns the ids of the tables that these tables' foreign keys refer to and that have not been read yet.
+fn unread_parent_table_ids(tables: &[Table], outlines: &[TableSummary]) -> Vec<String> {
     let links = tables.iter().flat_map(|table| &table.links);
     let mut wanted: HashSet<&str> = links.map(|link| link.written.as_str()).collect();
     for table in tables {
@@ -126,7 +130,7 @@ fn missing_parents(tables: &[Table], outlines: &[Outline]) -> Vec<String> {
     outlines
         .iter()
         .filter(|outline| wanted.contains(outline.written.as_str()))
-        .take(MOST_SAMPLED_TABLES)
+        .take(MAX_DETAILED_TABLES)
         .map(|outline| outline.id.to_string())
         .collect()
 }

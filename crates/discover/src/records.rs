@@ -2,17 +2,20 @@
 
 use super::catalogue::{Column, Table};
 use super::evidence::Certainty::{self, Sure, Unsure};
-use super::evidence::{Bar, Fact, Role, choose, facts, heaviest};
-use super::lexicon::Sense as S;
-use super::names::{senses, weigh};
-use super::proposal::Relation;
+use super::evidence::{
+    ColumnProperty, ColumnScoringRules, ScoreThresholds, best_scoring_column, column_properties,
+    highest_scoring_guess,
+};
+use super::lexicon::WordMeaning as S;
+use super::names::{name_meanings, sum_meaning_weights};
+use super::proposal::ProposedTableMapping;
 use super::recovery;
 use super::roles;
-use super::states::{MappedState, StatusValues};
-use mapping::Source;
+use super::states::{MappedPaymentState, StatusValues};
+use mapping::ColumnRoleSource;
 
-/// What the words of a table's name or comment weigh.
-const NAMES: &[(S, i32)] = &[
+/// The scores of the words in a table's name or comment.
+const TABLE_NAME_SCORES: &[(S, i32)] = &[
     (S::Idempotency, 10),
     (S::Request, 2),
     (S::Inbox, 7),
@@ -23,97 +26,116 @@ const NAMES: &[(S, i32)] = &[
     (S::ApiKey, -12),
 ];
 
-/// What is kept beside a key when requests are remembered.
-const BESIDE: &[(&Role, i32)] = &[
-    (&roles::FINGERPRINT, 2),
-    (&roles::RESPONSE_CODE, 2),
-    (&roles::RESPONSE_BODY, 1),
-    (&roles::RECORD_STATUS, 1),
+/// The columns that an idempotency table usually has next to its key, with their scores.
+const IDEMPOTENCY_COLUMN_SCORES: &[(&ColumnScoringRules, i32)] = &[
+    (&roles::FINGERPRINT_COLUMN_RULES, 2),
+    (&roles::RESPONSE_CODE_COLUMN_RULES, 2),
+    (&roles::RESPONSE_BODY_COLUMN_RULES, 1),
+    (&roles::IDEMPOTENCY_STATUS_COLUMN_RULES, 1),
 ];
 
-const BAR: Bar = Bar {
+const TABLE_SCORE_THRESHOLDS: ScoreThresholds = ScoreThresholds {
     sure: 9,
     lead: 2,
     ask: Some(8),
 };
 
-pub fn find(tables: &[Table], payments: Option<&Relation>) -> Option<Relation> {
+pub fn find_idempotency_records(
+    tables: &[Table],
+    payments: Option<&ProposedTableMapping>,
+) -> Option<ProposedTableMapping> {
     let weighed = tables
         .iter()
-        .filter_map(|table| Some((weigh_table(table)?, table)));
-    let Some((best, certainty)) = heaviest(weighed, BAR) else {
-        return one_payment_an_order(tables, payments?);
+        .filter_map(|table| Some((score_idempotency_table(table)?, table)));
+    let Some((best, certainty)) = highest_scoring_guess(weighed, TABLE_SCORE_THRESHOLDS) else {
+        return use_unique_order_id_as_key(tables, payments?);
     };
     match payments.filter(|payments| payments.from == best.written) {
-        Some(payments) => Some(on_payments(best, payments, certainty)),
-        None => Some(apart(best, certainty)),
+        Some(payments) => Some(map_idempotency_on_payment_rows(best, payments, certainty)),
+        None => Some(map_separate_idempotency_table(best, certainty)),
     }
 }
 
-/// Without any key, an order that can have one payment only is the key.
-fn one_payment_an_order(tables: &[Table], payments: &Relation) -> Option<Relation> {
+/// Uses the order id as the idempotency key where there is no key and an order can have only one payment.
+fn use_unique_order_id_as_key(
+    tables: &[Table],
+    payments: &ProposedTableMapping,
+) -> Option<ProposedTableMapping> {
     let table = tables.iter().find(|table| table.written == payments.from)?;
     let order = payments.column("order_id")?;
-    facts(table, table.column(order)?)
-        .contains(&Fact::Unique)
+    column_properties(table, table.column(order)?)
+        .contains(&ColumnProperty::Unique)
         .then(|| {
-            let mut relation = Relation::new(table, Unsure);
-            relation.set("key", Source::One(order.to_owned()), Unsure);
-            put_payments(&mut relation, table, payments);
+            let mut relation = ProposedTableMapping::new(table, Unsure);
+            relation.set("key", ColumnRoleSource::One(order.to_owned()), Unsure);
+            copy_payment_states_and_times(&mut relation, table, payments);
             relation
         })
 }
 
 /// Scores a table as the table of idempotency keys. Returns `None` if it has no key.
-fn weigh_table(table: &Table) -> Option<i32> {
-    let (key, _) = choose(&roles::KEY, table, &[])?;
-    let of = |text: &str| weigh(NAMES, &senses(text));
+fn score_idempotency_table(table: &Table) -> Option<i32> {
+    let (key, _) = best_scoring_column(&roles::IDEMPOTENCY_KEY_COLUMN_RULES, table, &[])?;
+    let of = |text: &str| sum_meaning_weights(TABLE_NAME_SCORES, &name_meanings(text));
     let name = match (of(&table.name), table.comment.as_deref()) {
         (name @ 0.., Some(comment)) => name.max(of(comment)),
         (name, _) => name,
     };
-    let unique = is_unique(table, key);
-    let requests = senses(&key.name).contains(&Some(S::RequestId));
-    let key = match (says_idempotency(key), unique) {
+    let unique = is_in_unique_index(table, key);
+    let requests = name_meanings(&key.name).contains(&Some(S::RequestId));
+    let key = match (mentions_idempotency(key), unique) {
         (true, true) => 9,
         (true, false) => 8,
         (false, true) if requests => 8,
         (false, true) => 1,
         (false, false) => 0,
     };
-    let beside: i32 = BESIDE
+    let beside: i32 = IDEMPOTENCY_COLUMN_SCORES
         .iter()
         .filter(|(role, _)| {
-            choose(role, table, &[]).is_some_and(|(_, certainty)| certainty == Sure)
+            best_scoring_column(role, table, &[]).is_some_and(|(_, certainty)| certainty == Sure)
         })
         .map(|(_, weight)| *weight)
         .sum();
     Some(name.saturating_add(key).saturating_add(beside))
 }
 
-pub fn says_idempotency(column: &Column) -> bool {
-    let says = |text: &str| senses(text).contains(&Some(S::Idempotency));
+pub fn mentions_idempotency(column: &Column) -> bool {
+    let says = |text: &str| name_meanings(text).contains(&Some(S::Idempotency));
     says(&column.name) || column.comment.as_deref().is_some_and(says)
 }
 
-fn is_unique(table: &Table, column: &Column) -> bool {
-    let unique = [Fact::Primary, Fact::InPrimary, Fact::Unique, Fact::InUnique];
-    facts(table, column)
+fn is_in_unique_index(table: &Table, column: &Column) -> bool {
+    let unique = [
+        ColumnProperty::Primary,
+        ColumnProperty::InPrimary,
+        ColumnProperty::Unique,
+        ColumnProperty::InUnique,
+    ];
+    column_properties(table, column)
         .iter()
         .any(|fact| unique.contains(fact))
 }
 
-/// The payment row carries the key: its states and times are the payment's.
-fn on_payments(table: &Table, payments: &Relation, certainty: Certainty) -> Relation {
-    let mut relation = Relation::new(table, certainty);
-    relation.fill(table, &[&roles::KEY]);
-    put_scope(&mut relation, table);
-    put_payments(&mut relation, table, payments);
+/// Maps the idempotency records where the payment row carries the key. Their states and times are those of the payment.
+fn map_idempotency_on_payment_rows(
+    table: &Table,
+    payments: &ProposedTableMapping,
+    certainty: Certainty,
+) -> ProposedTableMapping {
+    let mut relation = ProposedTableMapping::new(table, certainty);
+    relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
+    map_idempotency_key_scope(&mut relation, table);
+    copy_payment_states_and_times(&mut relation, table, payments);
     relation
 }
 
-/// The states and times of the payment are those of its record.
-fn put_payments(relation: &mut Relation, table: &Table, payments: &Relation) {
+/// Copies the payment's states and times to the mapping of its idempotency record.
+fn copy_payment_states_and_times(
+    relation: &mut ProposedTableMapping,
+    table: &Table,
+    payments: &ProposedTableMapping,
+) {
     for name in ["status", "created_at", "updated_at"] {
         let entry = payments.entries.iter().find(|entry| entry.role == name);
         relation.entries.extend(entry.cloned());
@@ -122,54 +144,60 @@ fn put_payments(relation: &mut Relation, table: &Table, payments: &Relation) {
         .column("status")
         .and_then(|status| table.column(status))
     {
-        put_words(relation, status, Ends::All);
+        map_idempotency_statuses(relation, status, StatesCountedAsDone::All);
     }
 }
 
-fn apart(table: &Table, certainty: Certainty) -> Relation {
-    let mut relation = Relation::new(table, certainty);
-    relation.fill(table, &[&roles::KEY]);
-    put_scope(&mut relation, table);
-    relation.fill(
+fn map_separate_idempotency_table(table: &Table, certainty: Certainty) -> ProposedTableMapping {
+    let mut relation = ProposedTableMapping::new(table, certainty);
+    relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_KEY_COLUMN_RULES]);
+    map_idempotency_key_scope(&mut relation, table);
+    relation.guess_unmapped_fields(
         table,
         &[
-            &roles::RECORD_STATUS,
-            &roles::FINGERPRINT,
-            &roles::RESPONSE_CODE,
-            &roles::RESPONSE_BODY,
-            &roles::CREATED,
-            &roles::UPDATED,
-            &roles::LEASE_UNTIL,
-            &roles::LOCKED_AT,
-            &roles::EXPIRY,
-            &roles::RECOVERY_POINT,
-            &roles::ORDER_OF_RECORD,
-            &roles::PAYMENT,
+            &roles::IDEMPOTENCY_STATUS_COLUMN_RULES,
+            &roles::FINGERPRINT_COLUMN_RULES,
+            &roles::RESPONSE_CODE_COLUMN_RULES,
+            &roles::RESPONSE_BODY_COLUMN_RULES,
+            &roles::CREATED_AT_COLUMN_RULES,
+            &roles::UPDATED_AT_COLUMN_RULES,
+            &roles::LEASE_UNTIL_COLUMN_RULES,
+            &roles::LOCKED_AT_COLUMN_RULES,
+            &roles::EXPIRES_AT_COLUMN_RULES,
+            &roles::RECOVERY_POINT_COLUMN_RULES,
+            &roles::IDEMPOTENCY_ORDER_COLUMN_RULES,
+            &roles::PAYMENT_ID_COLUMN_RULES,
         ],
     );
-    relation.put_provider_key(table);
-    relation.fill(table, &[&roles::PROVIDER_REF_OF_RECORD]);
-    recovery::put_points(&mut relation, table);
+    relation.guess_provider_key_column(table);
+    relation.guess_unmapped_fields(table, &[&roles::IDEMPOTENCY_CHARGE_ID_RULES]);
+    recovery::map_recovery_points(&mut relation, table);
     // Without a lease a counter counts something else.
     if relation
         .get("lease_until")
         .or(relation.get("locked_at"))
         .is_some()
     {
-        relation.fill(table, &[&roles::ATTEMPT, &roles::LEASE_HOLDER]);
+        relation.guess_unmapped_fields(
+            table,
+            &[
+                &roles::ATTEMPT_COUNT_COLUMN_RULES,
+                &roles::LEASE_HOLDER_COLUMN_RULES,
+            ],
+        );
     }
     let column = |name: Option<&str>| table.column(name?);
     // A table that only remembers requests may keep a failed one to try it again.
-    let remembers = senses(&table.name).contains(&Some(S::Idempotency))
+    let remembers = name_meanings(&table.name).contains(&Some(S::Idempotency))
         || relation.column("fingerprint").is_some();
     if let Some(status) = column(relation.column("status")) {
-        put_words(
+        map_idempotency_statuses(
             &mut relation,
             status,
             if remembers {
-                Ends::Succeeded
+                StatesCountedAsDone::Succeeded
             } else {
-                Ends::All
+                StatesCountedAsDone::All
             },
         );
     } else if let Some(answer) = column(
@@ -181,29 +209,29 @@ fn apart(table: &Table, certainty: Certainty) -> Relation {
         // Some services write the row and its answer at once; then nothing is ever in progress.
         relation.set(
             "in_progress",
-            Source::Where([&answer.written, " IS NULL"].concat()),
+            ColumnRoleSource::Where([&answer.written, " IS NULL"].concat()),
             Unsure,
         );
         relation.set(
             "done",
-            Source::Where([&answer.written, " IS NOT NULL"].concat()),
+            ColumnRoleSource::Where([&answer.written, " IS NOT NULL"].concat()),
             Sure,
         );
     }
     relation
 }
 
-/// The other columns that are unique together with the key.
-fn put_scope(relation: &mut Relation, table: &Table) {
+/// Maps the columns that are unique together with the idempotency key as that key's scope.
+fn map_idempotency_key_scope(relation: &mut ProposedTableMapping, table: &Table) {
     let Some(key) = relation.column("key").map(str::to_owned) else {
         return;
     };
     let unique = table
         .indexes
         .iter()
-        .filter(|index| index.unique && index.has(&key));
+        .filter(|index| index.unique && index.has_column(&key));
     let Some(narrowest) = unique.min_by_key(|index| index.columns.len()) else {
-        return relation.fill(table, &[&roles::SCOPE]);
+        return relation.guess_unmapped_fields(table, &[&roles::KEY_SCOPE_COLUMN_RULES]);
     };
     let scope: Vec<String> = narrowest
         .columns
@@ -213,44 +241,48 @@ fn put_scope(relation: &mut Relation, table: &Table) {
         .cloned()
         .collect();
     if !scope.is_empty() {
-        relation.set("scope", Source::Many(scope), Sure);
+        relation.set("scope", ColumnRoleSource::Many(scope), Sure);
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Ends {
+enum StatesCountedAsDone {
     All,
     Succeeded,
 }
 
-fn put_words(relation: &mut Relation, status: &Column, ends: Ends) {
+fn map_idempotency_statuses(
+    relation: &mut ProposedTableMapping,
+    status: &Column,
+    ends: StatesCountedAsDone,
+) {
     let words = StatusValues::from_column(status);
     let final_ones = match ends {
-        Ends::All => &[
-            MappedState::Succeeded,
-            MappedState::Refunded,
-            MappedState::Failed,
+        StatesCountedAsDone::All => &[
+            MappedPaymentState::Succeeded,
+            MappedPaymentState::Refunded,
+            MappedPaymentState::Failed,
         ][..],
-        Ends::Succeeded => &[MappedState::Succeeded],
+        StatesCountedAsDone::Succeeded => &[MappedPaymentState::Succeeded],
     };
-    relation.unnamed = words.unnamed();
-    let failed = if ends == Ends::All {
+    relation.unnamed = words.unmapped_values();
+    let failed = if ends == StatesCountedAsDone::All {
         Vec::new()
     } else {
-        words.in_states(&[MappedState::Refunded, MappedState::Failed])
+        words.values_in_states(&[MappedPaymentState::Refunded, MappedPaymentState::Failed])
     };
-    let in_progress = words.in_states(&[
-        MappedState::Created,
-        MappedState::Open,
-        MappedState::Unknown,
+    let in_progress = words.values_in_states(&[
+        MappedPaymentState::Created,
+        MappedPaymentState::Open,
+        MappedPaymentState::Unknown,
     ]);
     for (name, mine) in [
         ("in_progress", in_progress),
-        ("done", words.in_states(final_ones)),
+        ("done", words.values_in_states(final_ones)),
         ("failed", failed),
     ] {
         if !mine.is_empty() {
-            relation.set(name, Source::Many(mine), words.certainty);
+            relation.set(name, ColumnRoleSource::Many(mine), words.certainty);
         }
     }
 }

@@ -2,61 +2,62 @@
 
 use std::collections::BTreeMap;
 
-use super::catalogue::{Column, Responses, Table};
+use super::catalogue::{Column, StoredResponsePresence, Table};
 use super::evidence::Certainty::{Sure, Unsure};
-use super::names::words;
-use super::proposal::Relation;
-use mapping::Source;
+use super::names::split_name_into_words;
+use super::proposal::ProposedTableMapping;
+use mapping::ColumnRoleSource;
 
 /// How far a request has come at a recovery point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum RecoveryPointStage {
     NotSent,
     MaybeSent,
     Charged,
     Finished,
 }
 
-/// Points whose whole name is one of these words.
-const FIRST_POINTS: &str =
+/// The recovery point names that mean, as a whole name, that a request has only just begun.
+const INITIAL_RECOVERY_POINT_NAMES: &str =
     "created started start new init initial initiated received begun accepted";
-const LAST_POINTS: &str = "done finished completed complete resolved responded end ended";
+const FINAL_RECOVERY_POINT_NAMES: &str =
+    "done finished completed complete resolved responded end ended";
 
-/// A point with one of these words is set around the call to the provider.
-const CALLING: &str =
+/// A recovery point with one of these words is set around the call to the provider.
+const PROVIDER_CALL_WORDS: &str =
     "call calling called sending sent submitted submitting requested charging capturing paying";
 
-const CHARGED: &str = "charged captured paid";
+const CHARGED_RECOVERY_POINT_WORDS: &str = "charged captured paid";
 
-/// Sets `points` from the words of the recovery point column.
-pub(super) fn put_points(records: &mut Relation, table: &Table) {
+/// Maps each value of the recovery point column to how far the request has come, such as not sent or maybe sent.
+pub(super) fn map_recovery_points(records: &mut ProposedTableMapping, table: &Table) {
     let Some(column) = records
         .column("recovery_point")
         .and_then(|name| table.column(name))
     else {
         return;
     };
-    let named: Vec<(String, Option<Stage>)> = column
-        .words_with_default()
+    let named: Vec<(String, Option<RecoveryPointStage>)> = column
+        .known_values_with_default()
         .into_iter()
         .map(|point| {
-            let stage = stage(&point);
+            let stage = recovery_point_stage(&point);
             (point, stage)
         })
         .collect();
     // The first point proves that nothing was sent only if the service stores another one before it calls.
     let marks_the_call = named
         .iter()
-        .any(|(_, stage)| *stage == Some(Stage::MaybeSent));
+        .any(|(_, stage)| *stage == Some(RecoveryPointStage::MaybeSent));
     let mut certainty = Sure;
     let mut points: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (point, stage) in named {
         let name = match stage {
-            Some(Stage::Finished) => continue,
-            Some(Stage::NotSent) if marks_the_call => "not_sent",
-            Some(Stage::Charged) => "charged",
-            Some(Stage::MaybeSent) => "maybe_sent",
-            Some(Stage::NotSent) | None => {
+            Some(RecoveryPointStage::Finished) => continue,
+            Some(RecoveryPointStage::NotSent) if marks_the_call => "not_sent",
+            Some(RecoveryPointStage::Charged) => "charged",
+            Some(RecoveryPointStage::MaybeSent) => "maybe_sent",
+            Some(RecoveryPointStage::NotSent) | None => {
                 certainty = Unsure;
                 "maybe_sent"
             }
@@ -64,64 +65,66 @@ pub(super) fn put_points(records: &mut Relation, table: &Table) {
         points.entry(name.to_owned()).or_default().push(point);
     }
     if !points.is_empty() {
-        records.set("points", Source::Parts(points), certainty);
+        records.set("points", ColumnRoleSource::Parts(points), certainty);
     }
 }
 
-fn stage(point: &str) -> Option<Stage> {
-    let words = words(point);
+fn recovery_point_stage(point: &str) -> Option<RecoveryPointStage> {
+    let words = split_name_into_words(point);
     let has = |list: &str| {
         list.split(' ')
             .any(|known| words.iter().any(|word| word == known))
     };
     if has("not no un before pre") {
         None
-    } else if words.len() == 1 && has(FIRST_POINTS) {
-        Some(Stage::NotSent)
-    } else if words.len() == 1 && has(LAST_POINTS) {
-        Some(Stage::Finished)
-    } else if has(CALLING) && has("provider gateway psp charge payment")
-        || words.len() == 1 && has(CALLING)
+    } else if words.len() == 1 && has(INITIAL_RECOVERY_POINT_NAMES) {
+        Some(RecoveryPointStage::NotSent)
+    } else if words.len() == 1 && has(FINAL_RECOVERY_POINT_NAMES) {
+        Some(RecoveryPointStage::Finished)
+    } else if has(PROVIDER_CALL_WORDS) && has("provider gateway psp charge payment")
+        || words.len() == 1 && has(PROVIDER_CALL_WORDS)
     {
-        Some(Stage::MaybeSent)
-    } else if has(CHARGED) || has("charge") && has("succeeded confirmed") {
-        Some(Stage::Charged)
+        Some(RecoveryPointStage::MaybeSent)
+    } else if has(CHARGED_RECOVERY_POINT_WORDS) || has("charge") && has("succeeded confirmed") {
+        Some(RecoveryPointStage::Charged)
     } else {
         None
     }
 }
 
-/// Sets `unknown` on the records. It is for services in which no payment row can say that a call timed out.
-pub(super) fn put_unknown(records: &mut Relation, table: &Table) {
+/// Maps the `unknown` state of the idempotency records, for services in which no payment row can say that a provider
+/// call timed out.
+pub(super) fn map_unknown_idempotency_state(records: &mut ProposedTableMapping, table: &Table) {
     let status = records.column("status").and_then(|name| table.column(name));
     let (unanswered, answered): (Vec<String>, Vec<String>) = records
-        .words("failed")
+        .mapped_values("failed")
         .iter()
         .cloned()
-        .partition(|word| status.is_some_and(|status| never_has_response(status, word)));
+        .partition(|word| status.is_some_and(|status| status_never_stores_response(status, word)));
     if !unanswered.is_empty() {
         // A decline leaves a response to replay. A failure without one may be a timeout, after which money may have moved.
-        records.set_words("failed", answered, Sure);
-        records.set("unknown", Source::Many(unanswered), Unsure);
-    } else if let Some(condition) = waiting_for_provider(records, table) {
+        records.set_status_values("failed", answered, Sure);
+        records.set("unknown", ColumnRoleSource::Many(unanswered), Unsure);
+    } else if let Some(condition) = awaiting_provider_condition(records, table) {
         let certainty = records
             .get("points")
             .map_or(Unsure, |entry| entry.certainty);
-        records.set("unknown", Source::Where(condition), certainty);
+        records.set("unknown", ColumnRoleSource::Where(condition), certainty);
     }
 }
 
-fn never_has_response(status: &Column, word: &str) -> bool {
-    status.responses(word) == Responses::Never
+fn status_never_stores_response(status: &Column, word: &str) -> bool {
+    status.response_presence_for_status(word) == StoredResponsePresence::Never
 }
 
-/// The condition for a record in progress whose recovery point says that the call may have been sent.
-fn waiting_for_provider(records: &Relation, table: &Table) -> Option<String> {
-    let Source::Parts(points) = &records.get("points")?.source else {
+/// Returns the SQL condition for an in-progress idempotency record whose recovery point says that the provider call may
+/// have been sent.
+fn awaiting_provider_condition(records: &ProposedTableMapping, table: &Table) -> Option<String> {
+    let ColumnRoleSource::Parts(points) = &records.get("points")?.source else {
         return None;
     };
     let column = table.column(records.column("recovery_point")?)?;
-    let at_point = column.is_one_of(points.get("maybe_sent")?);
-    let in_progress = records.condition(table, &["in_progress"])?;
+    let at_point = column.in_list_sql(points.get("maybe_sent")?);
+    let in_progress = records.sql_condition_for_states(table, &["in_progress"])?;
     Some(format!("{in_progress} AND {at_point}"))
 }

@@ -3,33 +3,33 @@
 use super::Inspector;
 use super::catalogue::Table;
 use super::evidence::Certainty::{Sure, Unsure};
-use super::evidence::choose;
-use super::field::{self, Field};
-use super::lexicon::Sense as S;
-use super::methods::Methods;
-use super::names::senses;
-use super::order::{Joins, Order};
-use super::proposal::Relation;
-use super::provider_ids::{self, IdPlace};
-use super::states::is_hold;
+use super::evidence::best_scoring_column;
+use super::field::{self, DirectOrJoinedColumn};
+use super::lexicon::WordMeaning as S;
+use super::methods::PaymentMethodColumn;
+use super::names::name_meanings;
+use super::order::{DiscoveredOrderTable, PaymentJoinPolicy};
+use super::proposal::ProposedTableMapping;
+use super::provider_ids::{self, ProviderIdLocation};
+use super::states::is_authorisation_hold_status;
 use super::{Discovery, payment_table, roles};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
 /// How many tables are searched for provider ids, among the candidates for the payments and among their child tables.
-const MOST_SEARCHED: usize = 8;
+const MAX_SEARCHED_TABLES: usize = 8;
 
-const SAMPLE: usize = 2_000;
+const SAMPLE_ROW_COUNT: usize = 2_000;
 
 /// What is known about the payments beyond their own columns.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Related {
+pub struct RelatedPaymentData {
     /// Whether the provider's ids were recognised by their values. They are Stripe's then.
     pub has_stripe_ids: bool,
-    pub methods: Option<Methods>,
+    pub methods: Option<PaymentMethodColumn>,
     /// The adapter of the provider that the ids show, where no column names the provider.
     pub only_provider: Option<&'static str>,
-    pub order: Option<Order>,
-    /// Set where the payment row is written only after the customer has paid.
+    pub order: Option<DiscoveredOrderTable>,
+    /// The orders without a payment row. It is set if the service writes that row only after the customer has paid.
     pub unpaid_orders: Option<UnpaidOrders>,
 }
 
@@ -43,26 +43,26 @@ pub struct UnpaidOrders {
 }
 
 impl Inspector<'_> {
-    /// Searches the likely tables for provider ids, which then speak for their table and their column.
+    /// Searches the likely tables for provider ids, which then count as evidence for their table and their column.
     pub(super) async fn find_provider_ids(&self, tables: &mut [Table], chosen: Option<&str>) {
-        let mut likely = payment_table::likely(tables, MOST_SEARCHED);
+        let mut likely = payment_table::likely_payment_table_names(tables, MAX_SEARCHED_TABLES);
         likely.extend(chosen.map(str::to_owned));
         for table in tables
             .iter_mut()
             .filter(|table| likely.contains(&table.written))
         {
-            table.ids = self.search_ids(table).await;
+            table.ids = self.search_table_for_provider_ids(table).await;
         }
     }
 
-    async fn search_ids(&self, table: &Table) -> Vec<IdPlace> {
-        provider_ids::find(table, &self.recent_rows(table).await)
+    async fn search_table_for_provider_ids(&self, table: &Table) -> Vec<ProviderIdLocation> {
+        provider_ids::find_provider_id_locations(table, &self.recent_rows(table).await)
     }
 
     /// Takes the provider's id from a child table, such as one of gateway responses, if the payments have none.
-    pub(super) async fn find_ids_in_children(&self, found: &mut Discovery) {
+    pub(super) async fn find_ids_in_child_tables(&self, found: &mut Discovery) {
         found.related.has_stripe_ids = false;
-        let Some((table, payments)) = found.payments() else {
+        let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
         if !table.ids.is_empty() {
@@ -70,16 +70,20 @@ impl Inspector<'_> {
             let named = payments
                 .column("provider_ref")
                 .and_then(|name| table.column(name));
-            found.related.has_stripe_ids = named.is_none_or(|column| table.holds_ids(column));
+            found.related.has_stripe_ids =
+                named.is_none_or(|column| table.holds_provider_ids(column));
             return;
         }
         let has_sure_id = payments
             .get("provider_ref")
             .is_some_and(|entry| entry.certainty == Sure);
-        if let Some(id) = payments.sql(table, "provider_ref").filter(|_| has_sure_id) {
+        if let Some(id) = payments
+            .mapped_field_sql(table, "provider_ref")
+            .filter(|_| has_sure_id)
+        {
             let has_value = format!("({id})::text <> ''");
             if !self
-                .read_values(table, &[id], &has_value, 1)
+                .read_expression_values(table, &[id], &has_value, 1)
                 .await
                 .is_empty()
             {
@@ -87,7 +91,7 @@ impl Inspector<'_> {
             }
         }
         let children = found.tables.iter().filter(|child| {
-            let name = senses(&child.name);
+            let name = name_meanings(&child.name);
             !name.contains(&Some(S::Refund))
                 && !name.contains(&Some(S::Outbox))
                 && found
@@ -97,40 +101,44 @@ impl Inspector<'_> {
                     .is_none_or(|records| records.from != child.written)
         });
         let with_key = children.filter_map(|child| {
-            let parents = field::parents(child, &found.tables);
+            let parents = field::parent_tables(child, &found.tables);
             let parent = parents
                 .iter()
                 .find(|parent| parent.table.written == table.written)?;
-            Some((child, parent.hop()))
+            Some((child, parent.foreign_key_join()))
         });
         let mut source = None;
-        for (child, hop) in with_key.take(MOST_SEARCHED).collect::<Vec<_>>() {
-            let places = self.search_ids(child).await;
-            source = newest_id_sql(child, &hop, &places);
+        for (child, hop) in with_key.take(MAX_SEARCHED_TABLES).collect::<Vec<_>>() {
+            let places = self.search_table_for_provider_ids(child).await;
+            source = newest_provider_id_sql(child, &hop, &places);
             if source.is_some() {
                 break;
             }
         }
         if let Some((sql, payments)) = source.zip(found.proposal.payments.as_mut()) {
-            payments.set("provider_ref", Source::Sql(sql), Unsure);
+            payments.set("provider_ref", ColumnRoleSource::Sql(sql), Unsure);
             found.related.has_stripe_ids = true;
         }
     }
 
-    pub(super) async fn put_methods(&self, found: &mut Discovery) {
-        let Some((table, payments)) = found.payments() else {
+    pub(super) async fn map_payment_method_column(&self, found: &mut Discovery) {
+        let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
         let has_stripe_ids = found.related.has_stripe_ids;
         let methods = self
-            .find_methods(table, payments, &found.tables, has_stripe_ids)
+            .find_payment_method_column(table, payments, &found.tables, has_stripe_ids)
             .await;
         if let Some(payments) = &mut found.proposal.payments {
             match &methods {
                 Some(methods)
                     if has_stripe_ids || payments.column("provider") != Some(&methods.column) =>
                 {
-                    payments.set("provider", Source::One(methods.column.clone()), Sure);
+                    payments.set(
+                        "provider",
+                        ColumnRoleSource::One(methods.column.clone()),
+                        Sure,
+                    );
                 }
                 Some(_) => {}
                 // The column has too many values to name providers.
@@ -138,29 +146,32 @@ impl Inspector<'_> {
             }
         }
         found.related.only_provider = match methods {
-            None if !has_stripe_ids => self.find_only_provider(found).await,
+            None if !has_stripe_ids => self.detect_sole_provider(found).await,
             None | Some(_) => None,
         };
         found.related.methods = methods;
     }
 
-    /// Follows `order_id` to the order. Call it again after a person has corrected the proposal.
-    pub async fn follow_order(&self, found: &mut Discovery) {
-        let Some(payments) = found.payments() else {
-            found.related = Related::default();
+    /// Follows the payments' `order_id` to the orders table. Call it again after a person has corrected the proposed
+    /// mapping.
+    pub async fn discover_linked_orders(&self, found: &mut Discovery) {
+        let Some(payments) = found.mapped_payments_table() else {
+            found.related = RelatedPaymentData::default();
             return;
         };
-        let joins = found.joins();
-        let order = self.find_order(payments, &found.tables).await;
+        let joins = found.payment_join_policy();
+        let order = self.find_order_table(payments, &found.tables).await;
         let mut unpaid_orders = None;
-        if let Some(order) = order.as_ref().filter(|_| joins == Joins::Allowed)
+        if let Some(order) = order
+            .as_ref()
+            .filter(|_| joins == PaymentJoinPolicy::Allowed)
             && order.without_payment > 0
-            && choose(&roles::CREATED, &order.table, &[]).is_some()
-            && self.writes_payment_last(found, payments).await
+            && best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[]).is_some()
+            && self.inserts_payment_after_result(found, payments).await
         {
             unpaid_orders = Some(UnpaidOrders {
                 count: order.without_payment,
-                total: self.find_total(order, payments).await,
+                total: self.find_order_total_sql(order, payments).await,
             });
         }
         found.related.order = order;
@@ -169,46 +180,58 @@ impl Inspector<'_> {
 
     /// Whether the provider's payments get their row only with their result. An authorised payment has its result, and a
     /// bank transfer may wait in any shop.
-    async fn writes_payment_last(
+    async fn inserts_payment_after_result(
         &self,
         found: &Discovery,
-        (table, payments): (&Table, &Relation),
+        (table, payments): (&Table, &ProposedTableMapping),
     ) -> bool {
-        let unfinished = payments.condition(table, super::proposal::UNFINISHED);
+        let unfinished =
+            payments.sql_condition_for_states(table, super::proposal::UNFINISHED_STATES);
         let or_null = |sql: Option<String>| sql.unwrap_or_else(|| "NULL".to_owned());
         let methods = found.related.methods.as_ref();
         let expressions = [
             or_null(unfinished),
-            or_null(payments.sql(table, "status")),
+            or_null(payments.mapped_field_sql(table, "status")),
             or_null(methods.map(|methods| methods.name_sql().to_owned())),
         ];
         let others = methods
-            .map(|methods| methods.others(super::STRIPE))
+            .map(|methods| methods.methods_outside_provider(super::STRIPE))
             .unwrap_or_default();
-        let rows = self.read_values(table, &expressions, "true", SAMPLE).await;
+        let rows = self
+            .read_expression_values(table, &expressions, "true", SAMPLE_ROW_COUNT)
+            .await;
         let was_written_first = rows.iter().any(|row| {
             row.is_true(0)
-                && !row.get(1).is_some_and(is_hold)
+                && !row.get(1).is_some_and(is_authorisation_hold_status)
                 && !row.get(2).is_some_and(|method| others.contains(&method))
         });
         !rows.is_empty() && !was_written_first
     }
 }
 
-/// The subquery for the id in a payment's newest child row that has one.
-fn newest_id_sql(child: &Table, hop: &field::Hop, places: &[IdPlace]) -> Option<String> {
-    let id = match provider_ids::source(child, &places.iter().collect::<Vec<_>>())? {
-        Source::One(column) => Field::own(child.column(&column)?).sql("c"),
-        Source::Sql(sql) => sql,
-        Source::Many(_)
-        | Source::Value(_)
-        | Source::Where(_)
-        | Source::Template(_)
-        | Source::Parts(_) => return None,
+/// Returns the subquery for the provider id in a payment's newest child row that has one.
+fn newest_provider_id_sql(
+    child: &Table,
+    hop: &field::ForeignKeyJoin,
+    places: &[ProviderIdLocation],
+) -> Option<String> {
+    let id = match provider_ids::combine_provider_id_locations(
+        child,
+        &places.iter().collect::<Vec<_>>(),
+    )? {
+        ColumnRoleSource::One(column) => {
+            DirectOrJoinedColumn::from_own_column(child.column(&column)?).sql("c")
+        }
+        ColumnRoleSource::Sql(sql) => sql,
+        ColumnRoleSource::Many(_)
+        | ColumnRoleSource::Value(_)
+        | ColumnRoleSource::Where(_)
+        | ColumnRoleSource::Template(_)
+        | ColumnRoleSource::Parts(_) => return None,
     };
-    let newest = choose(&roles::CREATED, child, &[])
+    let newest = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, child, &[])
         .map(|(column, _)| column)
-        .or(child.primary_column())
+        .or(child.primary_key_column())
         .map(|column| format!(" ORDER BY c.{} DESC", column.written))
         .unwrap_or_default();
     Some(format!(
@@ -216,6 +239,6 @@ fn newest_id_sql(child: &Table, hop: &field::Hop, places: &[IdPlace]) -> Option<
         child.written,
         hop.column,
         hop.target,
-        provider_ids::id_condition(&format!("({id})"))
+        provider_ids::provider_id_condition(&format!("({id})"))
     ))
 }

@@ -7,89 +7,95 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::catalogue::{Column, Kind, literal};
+use super::catalogue::{Column, ColumnTypeKind, quote_sql_literal};
 use super::evidence::Certainty::{Sure, Unsure};
-use super::lexicon::Sense as S;
-use super::link::Side;
-use super::names::senses;
+use super::lexicon::WordMeaning as S;
+use super::link::LinkedTableMapping;
+use super::names::name_meanings;
 use super::row::{self, Row};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 
-/// Finds the one payment of the request's order that was created together with the record. Where two
-/// fit, as after a double click, the record has no payment.
-const PAYMENT_OF_REQUEST: &str = "(SELECT (array_agg(p.{id}))[1] \
+/// The SQL that finds the one payment of the request's order that was created together with the idempotency record.
+/// Where two fit, as after a double click, it finds none.
+const PAYMENT_OF_REQUEST_SQL: &str = "(SELECT (array_agg(p.{id}))[1] \
     FROM (SELECT substring({request} from {pattern}) AS order_id, {received} AS received) AS request \
     JOIN {payments} AS p ON p.{order} = request.order_id \
     AND p.{created} BETWEEN request.received - interval '1 second' AND request.received + interval '1 minute' \
     HAVING count(*) = 1)";
 
 /// The characters of an order's id besides letters and digits.
-const ID_PUNCTUATION: &str = "_.:/-";
+const ORDER_ID_PUNCTUATION: &str = "_.:/-";
 
 /// A field of the stored requests whose name suggests an order.
-pub(super) struct OrderField<'a> {
+pub(super) struct RequestOrderIdField<'a> {
     column: &'a Column,
     name: String,
-    /// The field's value in each finished record that has it.
+    /// The field's value in each completed idempotency record that has it.
     values: Vec<(String, &'a Row)>,
 }
 
-impl OrderField<'_> {
-    pub(super) fn orders(&self) -> Vec<String> {
+impl RequestOrderIdField<'_> {
+    pub(super) fn order_ids(&self) -> Vec<String> {
         self.values.iter().map(|(order, _)| order.clone()).collect()
     }
 }
 
-/// Returns the field that names an order in the most finished records.
-pub(super) fn find_order_field<'a>(
-    records: &Side<'a>,
+/// Returns the stored request's field that holds an order id in the largest number of completed idempotency records.
+pub(super) fn find_request_order_id_field<'a>(
+    records: &LinkedTableMapping<'a>,
     finished: &'a [Row],
-) -> Option<OrderField<'a>> {
+) -> Option<RequestOrderIdField<'a>> {
     let mut fields = Vec::new();
     for column in &records.table.columns {
         let is_response = records.relation.column("response_body") == Some(&column.name);
-        if is_response || !matches!(column.kind(), Kind::Text | Kind::Json) {
+        if is_response || !matches!(column.kind(), ColumnTypeKind::Text | ColumnTypeKind::Json) {
             continue;
         }
         let mut by_name: BTreeMap<String, Vec<(String, &Row)>> = BTreeMap::new();
         for record in finished {
-            let request = record.get(&column.name).and_then(embedded_document);
+            let request = record.get(&column.name).and_then(extract_json_object);
             for (name, value) in request.into_iter().flatten() {
-                if let Some(order) = row::text(&value).filter(|text| names_order(&name, text)) {
+                if let Some(order) =
+                    row::scalar_text(&value).filter(|text| is_order_id_field(&name, text))
+                {
                     by_name.entry(name).or_default().push((order, record));
                 }
             }
         }
-        fields.extend(by_name.into_iter().map(|(name, values)| OrderField {
-            column,
-            name,
-            values,
-        }));
+        fields.extend(
+            by_name
+                .into_iter()
+                .map(|(name, values)| RequestOrderIdField {
+                    column,
+                    name,
+                    values,
+                }),
+        );
     }
     fields.into_iter().max_by_key(|field| field.values.len())
 }
 
-fn names_order(field: &str, value: &str) -> bool {
-    let is_id_character = |c: char| c.is_ascii_alphanumeric() || ID_PUNCTUATION.contains(c);
+fn is_order_id_field(field: &str, value: &str) -> bool {
+    let is_id_character = |c: char| c.is_ascii_alphanumeric() || ORDER_ID_PUNCTUATION.contains(c);
     row::is_field_name(field)
-        && senses(field).contains(&Some(S::Order))
+        && name_meanings(field).contains(&Some(S::Order))
         && value.chars().all(is_id_character)
 }
 
 /// Returns the JSON object of a column, also where a text wraps it, as Python's `b'{…}'` does.
-fn embedded_document(value: &Value) -> Option<Row> {
+fn extract_json_object(value: &Value) -> Option<Row> {
     let Some(text) = value.as_str() else {
         return value.as_object().cloned();
     };
     serde_json::from_str(text.get(text.find('{')?..=text.rfind('}')?)?).ok()
 }
 
-/// Sets the link if nine in ten requests name the order of a payment. It is certain if those records
-/// also hold that payment's provider id.
-pub(super) fn link_through_order(
-    records: &mut Side<'_>,
-    payments: &mut Side<'_>,
-    field: &OrderField<'_>,
+/// Links idempotency records to payments if nine in ten stored requests name the order of a payment. The link is
+/// certain if those records also hold that payment's provider id.
+pub(super) fn link_payments_by_order_id(
+    records: &mut LinkedTableMapping<'_>,
+    payments: &mut LinkedTableMapping<'_>,
+    field: &RequestOrderIdField<'_>,
     payment_rows: &[Row],
 ) -> Option<()> {
     let column = |role| payments.table.column(payments.relation.column(role)?);
@@ -98,7 +104,12 @@ pub(super) fn link_through_order(
         .table
         .column(records.relation.column("created_at")?)
         .filter(|received| received.kind() == created.kind())
-        .filter(|received| matches!(received.kind(), Kind::Instant | Kind::LocalTime))?;
+        .filter(|received| {
+            matches!(
+                received.kind(),
+                ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+            )
+        })?;
     let (mut matched, mut confirmed) = (0_usize, 0_usize);
     for (value, record) in &field.values {
         let of_order: Vec<&Row> = payment_rows
@@ -120,23 +131,26 @@ pub(super) fn link_through_order(
     } else {
         Unsure
     };
-    let pattern = format!("\"{}\": *\"?([[:alnum:]{ID_PUNCTUATION}]+)", field.name);
-    let sql = super::sample::fill(
-        PAYMENT_OF_REQUEST,
+    let pattern = format!(
+        "\"{}\": *\"?([[:alnum:]{ORDER_ID_PUNCTUATION}]+)",
+        field.name
+    );
+    let sql = super::sample::fill_sql_template(
+        PAYMENT_OF_REQUEST_SQL,
         &[
             ("id", &id.written),
             ("request", &field.column.text_sql()),
-            ("pattern", &literal(&pattern)),
+            ("pattern", &quote_sql_literal(&pattern)),
             ("received", &received.written),
             ("payments", &payments.table.written),
             ("order", &order.text_sql()),
             ("created", &created.written),
         ],
     );
-    let link = Source::Parts([("payment_id".to_owned(), vec![id.name.clone()])].into());
+    let link = ColumnRoleSource::Parts([("payment_id".to_owned(), vec![id.name.clone()])].into());
     records
         .relation
-        .set("payment_id", Source::Sql(sql), certainty);
+        .set("payment_id", ColumnRoleSource::Sql(sql), certainty);
     payments.relation.set("record", link, certainty);
     Some(())
 }

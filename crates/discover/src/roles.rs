@@ -1,16 +1,25 @@
 //! The evidence and weights for every role of a mapping. To recognise a new kind of schema, add a
 //! line or change a weight here.
 
-use super::catalogue::Kind;
-use super::evidence::{Fact, Role};
-use super::lexicon::Sense as S;
+use super::catalogue::ColumnTypeKind;
+use super::evidence::{ColumnProperty, ColumnScoringRules};
+use super::lexicon::WordMeaning as S;
 
-const ANY_ID: &[(Kind, i32)] = &[(Kind::Text, 0), (Kind::Uuid, 0), (Kind::Whole, 0)];
-const TIMES: &[(Kind, i32)] = &[(Kind::Instant, 1), (Kind::LocalTime, 1)];
-const DOCUMENTS: &[(Kind, i32)] = &[(Kind::Json, 2), (Kind::Text, 0), (Kind::Bytes, 0)];
+const ID_TYPE_SCORES: &[(ColumnTypeKind, i32)] = &[
+    (ColumnTypeKind::Text, 0),
+    (ColumnTypeKind::Uuid, 0),
+    (ColumnTypeKind::Whole, 0),
+];
+const TIMESTAMP_TYPE_SCORES: &[(ColumnTypeKind, i32)] =
+    &[(ColumnTypeKind::Instant, 1), (ColumnTypeKind::LocalTime, 1)];
+const RESPONSE_BODY_TYPE_SCORES: &[(ColumnTypeKind, i32)] = &[
+    (ColumnTypeKind::Json, 2),
+    (ColumnTypeKind::Text, 0),
+    (ColumnTypeKind::Bytes, 0),
+];
 
-/// What most roles have in common.
-const ROLE: Role = Role {
+/// The default rules for scoring a column, which most mapped fields share.
+const DEFAULT_SCORING_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "",
     kinds: &[],
     words: &[],
@@ -20,24 +29,24 @@ const ROLE: Role = Role {
     ask: None,
 };
 
-pub const ID: Role = Role {
+pub const ID_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "id",
-    kinds: ANY_ID,
+    kinds: ID_TYPE_SCORES,
     words: &[(3, &[S::Id]), (0, &[S::Key, S::Payment, S::Movement])],
     facts: &[
-        (Fact::Primary, 10),
-        (Fact::InPrimary, 4),
-        (Fact::Unique, 2),
-        (Fact::Required, 1),
+        (ColumnProperty::Primary, 10),
+        (ColumnProperty::InPrimary, 4),
+        (ColumnProperty::Unique, 2),
+        (ColumnProperty::Required, 1),
     ],
     sure: 8,
     ask: Some(5),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const AMOUNT: Role = Role {
+pub const AMOUNT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "amount",
-    kinds: &[(Kind::Decimal, 2), (Kind::Whole, 0)],
+    kinds: &[(ColumnTypeKind::Decimal, 2), (ColumnTypeKind::Whole, 0)],
     words: &[
         (8, &[S::Amount]),
         (4, &[S::Total]),
@@ -58,37 +67,44 @@ pub const AMOUNT: Role = Role {
         ),
     ],
     facts: &[
-        (Fact::Only, 2),
-        (Fact::Required, 1),
-        (Fact::Positive, 2),
-        (Fact::Primary, -9),
+        (ColumnProperty::Only, 2),
+        (ColumnProperty::Required, 1),
+        (ColumnProperty::Positive, 2),
+        (ColumnProperty::Primary, -9),
     ],
     sure: 7,
     ask: Some(5),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const CURRENCY: Role = Role {
+pub const CURRENCY_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "currency",
     kinds: &[
-        (Kind::Text, 0),
-        (Kind::Enum, 0),
-        (Kind::Uuid, -2),
-        (Kind::Whole, -3),
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Enum, 0),
+        (ColumnTypeKind::Uuid, -2),
+        (ColumnTypeKind::Whole, -3),
     ],
     words: &[
         (7, &[S::Currency]),
         (0, &[S::Amount, S::Code, S::Id, S::Payment, S::Movement]),
     ],
-    facts: &[(Fact::LikeCurrency, 3), (Fact::Required, 0)],
+    facts: &[
+        (ColumnProperty::LikeCurrency, 3),
+        (ColumnProperty::Required, 0),
+    ],
     sure: 6,
     ask: Some(5),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const STATUS: Role = Role {
+pub const STATUS_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "status",
-    kinds: &[(Kind::Text, 0), (Kind::Enum, 1), (Kind::Whole, -1)],
+    kinds: &[
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Enum, 1),
+        (ColumnTypeKind::Whole, -1),
+    ],
     words: &[
         (7, &[S::Status]),
         (1, &[S::Payment, S::Movement]),
@@ -96,15 +112,18 @@ pub const STATUS: Role = Role {
         (-3, &[S::Provider]),
         (-9, &[S::Reason, S::ResponseCode, S::Log]),
     ],
-    facts: &[(Fact::StateWords, 4), (Fact::Required, 1)],
+    facts: &[
+        (ColumnProperty::StateWords, 4),
+        (ColumnProperty::Required, 1),
+    ],
     sure: 6,
     ask: Some(5),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const CREATED: Role = Role {
+pub const CREATED_AT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "created_at",
-    kinds: TIMES,
+    kinds: TIMESTAMP_TYPE_SCORES,
     words: &[
         (8, &[S::Created]),
         (7, &[S::Received]),
@@ -115,33 +134,33 @@ pub const CREATED: Role = Role {
         (-9, &[S::Updated, S::Until]),
     ],
     facts: &[
-        (Fact::Only, 3),
-        (Fact::DefaultsToNow, 4),
-        (Fact::Required, 1),
+        (ColumnProperty::Only, 3),
+        (ColumnProperty::DefaultsToNow, 4),
+        (ColumnProperty::Required, 1),
     ],
     sure: 7,
     ask: Some(4),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const UPDATED: Role = Role {
+pub const UPDATED_AT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "updated_at",
-    kinds: TIMES,
+    kinds: TIMESTAMP_TYPE_SCORES,
     words: &[
         (8, &[S::Updated]),
         (0, &[S::At]),
         (-9, &[S::Created, S::Attempt, S::Until]),
     ],
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const PROVIDER: Role = Role {
+pub const PROVIDER_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "provider",
     kinds: &[
-        (Kind::Text, 0),
-        (Kind::Enum, 1),
-        (Kind::Uuid, 0),
-        (Kind::Whole, 0),
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Enum, 1),
+        (ColumnTypeKind::Uuid, 0),
+        (ColumnTypeKind::Whole, 0),
     ],
     words: &[
         (7, &[S::Provider]),
@@ -160,17 +179,21 @@ pub const PROVIDER: Role = Role {
         ),
     ],
     facts: &[
-        (Fact::Unique, -9),
-        (Fact::InUnique, -1),
-        (Fact::RefersTo(S::Provider), 3),
+        (ColumnProperty::Unique, -9),
+        (ColumnProperty::InUnique, -1),
+        (ColumnProperty::RefersTo(S::Provider), 3),
     ],
     ask: Some(4),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const PROVIDER_REF: Role = Role {
+pub const PROVIDER_REF_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "provider_ref",
-    kinds: &[(Kind::Text, 0), (Kind::Uuid, -1), (Kind::Whole, -2)],
+    kinds: &[
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Uuid, -1),
+        (ColumnTypeKind::Whole, -2),
+    ],
     words: &[
         (8, &[S::ProviderRef]),
         (4, &[S::ProviderId, S::Reference]),
@@ -205,22 +228,22 @@ pub const PROVIDER_REF: Role = Role {
     ],
     other: -1,
     facts: &[
-        (Fact::Unique, 3),
-        (Fact::InUnique, 2),
-        (Fact::Optional, 1),
-        (Fact::NotOurs, 1),
-        (Fact::Primary, -9),
-        (Fact::RefersElsewhere, -9),
-        (Fact::RefersTo(S::Provider), -9),
-        (Fact::StateWords, -9),
+        (ColumnProperty::Unique, 3),
+        (ColumnProperty::InUnique, 2),
+        (ColumnProperty::Optional, 1),
+        (ColumnProperty::NotOurs, 1),
+        (ColumnProperty::Primary, -9),
+        (ColumnProperty::RefersElsewhere, -9),
+        (ColumnProperty::RefersTo(S::Provider), -9),
+        (ColumnProperty::StateWords, -9),
     ],
     sure: 7,
     ask: Some(5),
 };
 
-pub const ORDER: Role = Role {
+pub const ORDER_ID_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "order_id",
-    kinds: ANY_ID,
+    kinds: ID_TYPE_SCORES,
     words: &[
         (8, &[S::Order]),
         (6, &[S::Basket]),
@@ -242,21 +265,21 @@ pub const ORDER: Role = Role {
     ],
     other: -1,
     facts: &[
-        (Fact::Primary, -9),
-        (Fact::RefersTo(S::Order), 2),
-        (Fact::Unique, 1),
-        (Fact::InUnique, 1),
-        (Fact::RefersElsewhere, 3),
-        (Fact::Required, 1),
-        (Fact::StateWords, -9),
+        (ColumnProperty::Primary, -9),
+        (ColumnProperty::RefersTo(S::Order), 2),
+        (ColumnProperty::Unique, 1),
+        (ColumnProperty::InUnique, 1),
+        (ColumnProperty::RefersElsewhere, 3),
+        (ColumnProperty::Required, 1),
+        (ColumnProperty::StateWords, -9),
     ],
     sure: 7,
     ask: Some(4),
 };
 
-pub const CUSTOMER: Role = Role {
+pub const CUSTOMER_ID_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "customer_id",
-    kinds: ANY_ID,
+    kinds: ID_TYPE_SCORES,
     words: &[
         (7, &[S::Customer]),
         (1, &[S::Id]),
@@ -264,14 +287,18 @@ pub const CUSTOMER: Role = Role {
         (-4, &[S::External]),
         (-9, &[S::Provider, S::Name]),
     ],
-    facts: &[(Fact::RefersTo(S::Customer), 3)],
+    facts: &[(ColumnProperty::RefersTo(S::Customer), 3)],
     sure: 6,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const KEY: Role = Role {
+pub const IDEMPOTENCY_KEY_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "key",
-    kinds: &[(Kind::Text, 0), (Kind::Uuid, 0), (Kind::Bytes, 0)],
+    kinds: &[
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Uuid, 0),
+        (ColumnTypeKind::Bytes, 0),
+    ],
     words: &[
         (12, &[S::Idempotency]),
         (6, &[S::Key, S::RequestId]),
@@ -282,36 +309,48 @@ pub const KEY: Role = Role {
         (-9, &[S::Body, S::ApiKey]),
     ],
     facts: &[
-        (Fact::Primary, 4),
-        (Fact::Unique, 3),
-        (Fact::InPrimary, 2),
-        (Fact::InUnique, 2),
-        (Fact::Required, 0),
+        (ColumnProperty::Primary, 4),
+        (ColumnProperty::Unique, 3),
+        (ColumnProperty::InPrimary, 2),
+        (ColumnProperty::InUnique, 2),
+        (ColumnProperty::Required, 0),
     ],
     sure: 7,
     ask: Some(5),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-/// The state of a record; a number is an HTTP status there.
-pub const RECORD_STATUS: Role = Role {
+/// The rules that find an idempotency record's status column. A numeric column does not fit, because in that table it
+/// holds an HTTP status code.
+pub const IDEMPOTENCY_STATUS_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "status",
-    kinds: &[(Kind::Text, 0), (Kind::Enum, 1), (Kind::Bool, 0)],
+    kinds: &[
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Enum, 1),
+        (ColumnTypeKind::Bool, 0),
+    ],
     words: &[
         (7, &[S::Status]),
         (6, &[S::Processed]),
         (0, &[S::Request]),
         (-9, &[S::Reason, S::Response, S::ResponseCode, S::Step]),
     ],
-    facts: &[(Fact::StateWords, 3), (Fact::Required, 0)],
+    facts: &[
+        (ColumnProperty::StateWords, 3),
+        (ColumnProperty::Required, 0),
+    ],
     sure: 6,
     ask: Some(5),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const FINGERPRINT: Role = Role {
+pub const FINGERPRINT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "fingerprint",
-    kinds: &[(Kind::Text, 0), (Kind::Bytes, 0), (Kind::Json, 2)],
+    kinds: &[
+        (ColumnTypeKind::Text, 0),
+        (ColumnTypeKind::Bytes, 0),
+        (ColumnTypeKind::Json, 2),
+    ],
     words: &[
         (6, &[S::Fingerprint]),
         (4, &[S::Hash, S::Request]),
@@ -331,129 +370,140 @@ pub const FINGERPRINT: Role = Role {
         ),
     ],
     facts: &[
-        (Fact::Primary, -9),
-        (Fact::InUnique, -9),
-        (Fact::InPrimary, -9),
+        (ColumnProperty::Primary, -9),
+        (ColumnProperty::InUnique, -9),
+        (ColumnProperty::InPrimary, -9),
     ],
     sure: 6,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const RESPONSE_CODE: Role = Role {
+pub const RESPONSE_CODE_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "response_code",
-    kinds: &[(Kind::Whole, 0)],
+    kinds: &[(ColumnTypeKind::Whole, 0)],
     words: &[
         (7, &[S::ResponseCode]),
         (5, &[S::Status]),
         (3, &[S::Code]),
         (2, &[S::Response]),
     ],
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const RESPONSE_BODY: Role = Role {
+pub const RESPONSE_BODY_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "response_body",
-    kinds: DOCUMENTS,
+    kinds: RESPONSE_BODY_TYPE_SCORES,
     words: &[
         (6, &[S::Response]),
         (5, &[S::Body]),
         (0, &[S::Code]),
         (-9, &[S::Request, S::Hash, S::ResponseCode, S::Type]),
     ],
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const LEASE_UNTIL: Role = Role {
+pub const LEASE_UNTIL_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "lease_until",
-    kinds: TIMES,
+    kinds: TIMESTAMP_TYPE_SCORES,
     words: &[(5, &[S::Lock]), (3, &[S::Until]), (0, &[S::At])],
     sure: 9,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-/// The end of the time in which a record's response is replayed.
-pub const EXPIRY: Role = Role {
+/// The rules that find the column with the time until which an idempotency record's response is replayed.
+pub const EXPIRES_AT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "expires_at",
-    kinds: TIMES,
+    kinds: TIMESTAMP_TYPE_SCORES,
     words: &[
         (7, &[S::Until]),
         (0, &[S::At, S::Key, S::Response]),
         (-9, &[S::Lock]),
     ],
     sure: 7,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const LOCKED_AT: Role = Role {
+pub const LOCKED_AT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "locked_at",
-    kinds: TIMES,
+    kinds: TIMESTAMP_TYPE_SCORES,
     words: &[(6, &[S::Lock]), (1, &[S::At]), (-9, &[S::Until])],
     sure: 7,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-/// The worker that holds the lease: `locked_by`, `lease_owner`, `worker_id`.
-pub const LEASE_HOLDER: Role = Role {
+/// The rules that find the column naming the worker that holds the lease, such as `locked_by`, `lease_owner` or
+/// `worker_id`.
+pub const LEASE_HOLDER_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "lease_holder",
-    kinds: &[(Kind::Text, 0), (Kind::Uuid, 0)],
+    kinds: &[(ColumnTypeKind::Text, 0), (ColumnTypeKind::Uuid, 0)],
     words: &[(6, &[S::Lock, S::Worker]), (0, &[S::Id, S::Name])],
-    facts: &[(Fact::InPrimary, -9), (Fact::InUnique, -9)],
-    ..ROLE
+    facts: &[
+        (ColumnProperty::InPrimary, -9),
+        (ColumnProperty::InUnique, -9),
+    ],
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const ATTEMPT: Role = Role {
+pub const ATTEMPT_COUNT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "attempt",
-    kinds: &[(Kind::Whole, 0)],
+    kinds: &[(ColumnTypeKind::Whole, 0)],
     words: &[(7, &[S::Attempt]), (0, &[S::Count, S::Id])],
     sure: 7,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-pub const RECOVERY_POINT: Role = Role {
+pub const RECOVERY_POINT_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "recovery_point",
-    kinds: &[(Kind::Text, 0), (Kind::Enum, 0)],
+    kinds: &[(ColumnTypeKind::Text, 0), (ColumnTypeKind::Enum, 0)],
     words: &[(5, &[S::Step]), (-9, &[S::Id])],
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-/// `payment_id` beside a key: which payment the record is about.
-pub const PAYMENT: Role = Role {
+/// The `payment_id` column of an idempotency record, which says which payment the record is about.
+pub const PAYMENT_ID_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "payment_id",
-    kinds: ANY_ID,
+    kinds: ID_TYPE_SCORES,
     words: &[
         (6, &[S::Payment, S::Movement]),
         (1, &[S::Id]),
         (-9, &[S::Provider, S::ProviderId, S::External]),
     ],
     facts: &[
-        (Fact::RefersTo(S::Payment), 3),
-        (Fact::RefersTo(S::Movement), 3),
+        (ColumnProperty::RefersTo(S::Payment), 3),
+        (ColumnProperty::RefersTo(S::Movement), 3),
     ],
     sure: 6,
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };
 
-/// `order_id` beside a key.
-pub const ORDER_OF_RECORD: Role = Role { ask: None, ..ORDER };
-
-/// The provider's id of the charge beside a key.
-pub const PROVIDER_REF_OF_RECORD: Role = Role {
+/// The `order_id` column of an idempotency record.
+pub const IDEMPOTENCY_ORDER_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     ask: None,
-    ..PROVIDER_REF
+    ..ORDER_ID_COLUMN_RULES
 };
 
-/// Whose keys they are, where no index tells.
-pub const SCOPE: Role = Role {
+/// The column of an idempotency record that holds the provider's id of the charge.
+pub const IDEMPOTENCY_CHARGE_ID_RULES: ColumnScoringRules = ColumnScoringRules {
+    ask: None,
+    ..PROVIDER_REF_COLUMN_RULES
+};
+
+/// The column that says whose idempotency key it is, for a table in which no unique index shows that.
+pub const KEY_SCOPE_COLUMN_RULES: ColumnScoringRules = ColumnScoringRules {
     name: "scope",
-    kinds: ANY_ID,
+    kinds: ID_TYPE_SCORES,
     words: &[
         (6, &[S::Tenant, S::Customer]),
         (5, &[S::Account]),
         (0, &[S::Id]),
         (-9, &[S::Name]),
     ],
-    facts: &[(Fact::Required, 1), (Fact::Primary, -9), (Fact::Unique, -9)],
+    facts: &[
+        (ColumnProperty::Required, 1),
+        (ColumnProperty::Primary, -9),
+        (ColumnProperty::Unique, -9),
+    ],
     sure: 99,
     ask: Some(6),
-    ..ROLE
+    ..DEFAULT_SCORING_RULES
 };

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 pub(super) type Row = Map<String, Value>;
 
 /// A string or a number as PostgreSQL would write it.
-pub(super) fn text(value: &Value) -> Option<String> {
+pub(super) fn scalar_text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),
@@ -15,27 +15,27 @@ pub(super) fn text(value: &Value) -> Option<String> {
 }
 
 pub(super) fn column_text(row: &Row, column: &str) -> Option<String> {
-    text(row.get(column)?)
+    scalar_text(row.get(column)?)
 }
 
-pub(super) fn is_null(row: &Row, column: &str) -> bool {
+pub(super) fn is_column_null(row: &Row, column: &str) -> bool {
     row.get(column).is_none_or(Value::is_null)
 }
 
 /// The JSON document that a text column holds, or else the value itself.
-pub(super) fn parsed(value: &Value) -> Value {
+pub(super) fn parse_embedded_json(value: &Value) -> Value {
     value
         .as_str()
         .and_then(|text| serde_json::from_str::<Row>(text).ok())
         .map_or_else(|| value.clone(), Value::Object)
 }
 
-/// The keys that lead to each value of a document that is not an object itself.
-pub(super) fn paths(value: &Value) -> Vec<Vec<String>> {
+/// Returns the path of keys to each value of a JSON document that is not itself an object.
+pub(super) fn json_leaf_paths(value: &Value) -> Vec<Vec<String>> {
     let mut found = Vec::new();
     for (key, inner) in value.as_object().into_iter().flatten() {
         let tails = if inner.is_object() {
-            paths(inner)
+            json_leaf_paths(inner)
         } else {
             vec![Vec::new()]
         };
@@ -49,10 +49,12 @@ pub(super) fn paths(value: &Value) -> Vec<Vec<String>> {
 }
 
 /// Whether a value, or a field at any depth of it, equals this text.
-pub(super) fn contains(value: &Value, wanted: &str) -> bool {
+pub(super) fn json_contains_text(value: &Value, wanted: &str) -> bool {
     match value.as_object() {
-        Some(fields) => fields.values().any(|inner| contains(inner, wanted)),
-        None => text(value).is_some_and(|text| text == wanted),
+        Some(fields) => fields
+            .values()
+            .any(|inner| json_contains_text(inner, wanted)),
+        None => scalar_text(value).is_some_and(|text| text == wanted),
     }
 }
 

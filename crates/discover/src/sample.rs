@@ -4,34 +4,34 @@
 
 use chrono::TimeDelta;
 
-use super::catalogue::{Kind, ObservedValue, Responses, Table};
-use super::proposal::Relation;
+use super::catalogue::{ColumnTypeKind, ObservedValue, StoredResponsePresence, Table};
+use super::proposal::ProposedTableMapping;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::time::Instant;
-use store::reading::Reading;
+use store::reading::ReadOnlyConnection;
 use store::rows;
 
-/// Each word of a status, the most frequent first, and from when its rows are.
-const WORDS: &str = "SELECT s.word, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \
+/// The query for each value of a status column, the most frequent first, with the times of its oldest and newest rows.
+const STATUS_VALUES_SQL: &str = "SELECT s.word, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \
     NOT bool_or(NOT s.answered) AS all_answered, bool_or(s.answered) AS any_answered \
     FROM (SELECT {status}::text AS word, {made} AS made, {answered} AS answered FROM {from}{part}) AS s \
     WHERE s.word IS NOT NULL GROUP BY s.word ORDER BY count(*) DESC LIMIT 41";
 
 /// How many orders have a paid payment, and how many have several.
-const ORDERS: &str = "SELECT count(*) AS paid, coalesce(sum(CASE WHEN o.many > 1 THEN 1 ELSE 0 END), 0)::bigint AS several \
+const PAID_ORDER_COUNTS_SQL: &str = "SELECT count(*) AS paid, coalesce(sum(CASE WHEN o.many > 1 THEN 1 ELSE 0 END), 0)::bigint AS several \
     FROM (SELECT s.paid_order, count(*) AS many FROM (SELECT {order} AS paid_order FROM {from} WHERE {paid} LIMIT 20000) AS s \
     WHERE s.paid_order IS NOT NULL GROUP BY s.paid_order) AS o";
 
 /// A table with up to this many rows is read in full, once. Of a larger one, only the newest rows
 /// are read.
-const WHOLE: f64 = 3_000_000.0;
+const FULL_SCAN_ROW_LIMIT: f64 = 3_000_000.0;
 
 /// A column with more distinct values than this is not treated as a status.
-const MOST_WORDS: usize = 40;
+const MAX_STATUS_VALUES: usize = 40;
 
 #[derive(Debug)]
-struct Word {
+struct StatusValueStats {
     word: String,
     oldest: Option<Instant>,
     newest: Option<Instant>,
@@ -40,26 +40,26 @@ struct Word {
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Orders {
+pub struct PaidOrderCounts {
     /// How many orders have a paid payment.
     pub paid: i64,
-    /// How many of them have more than one.
+    /// How many orders have more than one paid payment.
     pub several: i64,
 }
 
-rows! { Word { word, oldest, newest, all_answered, any_answered } Orders { paid, several } }
+rows! { StatusValueStats { word, oldest, newest, all_answered, any_answered } PaidOrderCounts { paid, several } }
 
-/// Fills in the words that the column of a role has, and how far the table's clock is ahead.
-pub(super) async fn look(
+/// Samples the values of a mapped column, such as the status, and stores them in the table's description.
+pub(super) async fn sample_mapped_column_values(
     table: &mut Table,
-    relation: &Relation,
+    relation: &ProposedTableMapping,
     role: &str,
-    reading: &mut Reading,
+    reading: &mut ReadOnlyConnection,
 ) -> Result<(), StoreError> {
     let Some(state) = relation.column(role).and_then(|name| table.column(name)) else {
         return Ok(());
     };
-    let time = relation.sql(table, "created_at");
+    let time = relation.mapped_field_sql(table, "created_at");
     let time = time.as_deref().unwrap_or("NULL::timestamptz");
     let answered = ["response_code", "response_body"]
         .into_iter()
@@ -68,23 +68,23 @@ pub(super) async fn look(
         .map_or("NULL::boolean".to_owned(), |column| {
             format!("{} IS NOT NULL", column.written)
         });
-    let text = fill(
-        WORDS,
+    let text = fill_sql_template(
+        STATUS_VALUES_SQL,
         &[
             ("status", &state.written),
             ("made", time),
             ("answered", &answered),
-            ("part", &part(table)),
+            ("part", &large_table_limit_clause(table)),
             ("from", &table.written),
         ],
     );
-    let words: Vec<Word> = reading
-        .ask(&statement("status values", text, 0), &[])
+    let words: Vec<StatusValueStats> = reading
+        .run_query(&sampling_statement("status values", text, 0), &[])
         .await?;
-    let seen = if words.len() > MOST_WORDS {
+    let seen = if words.len() > MAX_STATUS_VALUES {
         Vec::new()
     } else {
-        seen(&words)
+        observed_status_values(&words)
     };
     for column in &mut table.columns {
         if relation.column(role) == Some(&column.name) {
@@ -94,20 +94,23 @@ pub(super) async fn look(
     Ok(())
 }
 
-/// Whether an order is paid several times here.
-pub(super) async fn orders(
+/// Counts the orders that have a paid payment, and those that are paid several times.
+pub(super) async fn count_paid_orders(
     table: &Table,
-    payments: &Relation,
-    reading: &mut Reading,
-) -> Result<Orders, StoreError> {
+    payments: &ProposedTableMapping,
+    reading: &mut ReadOnlyConnection,
+) -> Result<PaidOrderCounts, StoreError> {
     let order = payments
         .column("order_id")
         .and_then(|order| table.column(order));
-    let (Some(order), Some(paid)) = (order, payments.condition(table, &["succeeded"])) else {
-        return Ok(Orders::default());
+    let (Some(order), Some(paid)) = (
+        order,
+        payments.sql_condition_for_states(table, &["succeeded"]),
+    ) else {
+        return Ok(PaidOrderCounts::default());
     };
-    let text = fill(
-        ORDERS,
+    let text = fill_sql_template(
+        PAID_ORDER_COUNTS_SQL,
         &[
             ("order", &order.written),
             ("paid", &paid),
@@ -115,23 +118,23 @@ pub(super) async fn orders(
         ],
     );
     Ok(reading
-        .ask(&statement("paid orders", text, 0), &[])
+        .run_query(&sampling_statement("paid orders", text, 0), &[])
         .await?
         .pop()
         .unwrap_or_default())
 }
 
-/// Makes a statement of a template that [`fill`] has completed.
+/// Makes a statement of a template that [`fill_sql_template`] has completed.
 #[expect(
     clippy::disallowed_methods,
     reason = "the templates are literals, filled with quoted names and values"
 )]
-pub(super) fn statement(what: &str, sql: String, parameters: usize) -> Checked {
+pub(super) fn sampling_statement(what: &str, sql: String, parameters: usize) -> Checked {
     Checked::sampling(what, sql, parameters)
 }
 
 /// Replaces each `{name}` of a statement in one pass, so that braces in a column's name or a status word stay as they are.
-pub(super) fn fill(statement: &str, values: &[(&str, &str)]) -> String {
+pub(super) fn fill_sql_template(statement: &str, values: &[(&str, &str)]) -> String {
     let mut filled = String::new();
     for piece in statement.split('{') {
         let (name, rest) = piece.split_once('}').unwrap_or(("", piece));
@@ -142,15 +145,18 @@ pub(super) fn fill(statement: &str, values: &[(&str, &str)]) -> String {
     filled
 }
 
-/// What is read of a large table: its newest rows, where an index has them in order.
-pub(super) fn part(table: &Table) -> String {
-    if table.rows < WHOLE {
+/// Returns the SQL clause that limits what is read of a large table: its newest rows, where an index has them in order.
+pub(super) fn large_table_limit_clause(table: &Table) -> String {
+    if table.rows < FULL_SCAN_ROW_LIMIT {
         return String::new();
     }
     let in_order = |name: &String| {
-        table
-            .column(name)
-            .filter(|column| matches!(column.kind(), Kind::Whole | Kind::Instant | Kind::LocalTime))
+        table.column(name).filter(|column| {
+            matches!(
+                column.kind(),
+                ColumnTypeKind::Whole | ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+            )
+        })
     };
     let whole = table.indexes.iter().filter(|index| index.only.is_none());
     match whole
@@ -163,10 +169,10 @@ pub(super) fn part(table: &Table) -> String {
 }
 
 /// Marks a status as transient if only recent rows have it, in a table that also has old rows.
-fn seen(words: &[Word]) -> Vec<ObservedValue> {
+fn observed_status_values(words: &[StatusValueStats]) -> Vec<ObservedValue> {
     let first = words.iter().filter_map(|word| word.oldest).min();
     let last = words.iter().filter_map(|word| word.newest).max();
-    let passes = |word: &Word| {
+    let passes = |word: &StatusValueStats| {
         let (Some(first), Some(last), Some(oldest)) = (first, last, word.oldest) else {
             return false;
         };
@@ -179,9 +185,9 @@ fn seen(words: &[Word]) -> Vec<ObservedValue> {
             word: word.word.clone(),
             passes: passes(word),
             responses: match (word.all_answered, word.any_answered) {
-                (Some(true), _) => Responses::Always,
-                (_, Some(false)) => Responses::Never,
-                _ => Responses::Unclear,
+                (Some(true), _) => StoredResponsePresence::Always,
+                (_, Some(false)) => StoredResponsePresence::Never,
+                _ => StoredResponsePresence::Unclear,
             },
         })
         .collect()

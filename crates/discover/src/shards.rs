@@ -2,23 +2,23 @@
 
 use super::catalogue::Table;
 use monitor::store_error::StoreError;
-use store::install::CITUS;
-use store::reading::{Given, Reading, only};
+use store::install::IS_CITUS_SQL;
+use store::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 
-const SHARD_ROWS: &str = include_str!("shards.sql");
+const SHARD_ROW_COUNT_SQL: &str = include_str!("shards.sql");
 
 /// Replaces the estimate of each distributed table with the sum over its shards.
-pub(super) async fn count_rows(
+pub(super) async fn sum_shard_row_estimates(
     tables: &mut [Table],
-    reading: &mut Reading,
+    reading: &mut ReadOnlyConnection,
 ) -> Result<(), StoreError> {
-    let is_citus: bool = only(reading.own(CITUS, &[]).await?)?;
+    let is_citus: bool = expect_single_row(reading.query_catalogue(IS_CITUS_SQL, &[]).await?)?;
     if !is_citus {
         return Ok(());
     }
     for table in tables {
-        let given = [Given::Text(table.written.clone())];
-        let counted: Vec<String> = reading.own(SHARD_ROWS, &given).await?;
+        let given = [SqlParameter::Text(table.written.clone())];
+        let counted: Vec<String> = reading.query_catalogue(SHARD_ROW_COUNT_SQL, &given).await?;
         if let Some(rows) = counted.first().and_then(|rows| rows.parse().ok()) {
             table.rows = rows;
         }

@@ -1,12 +1,12 @@
 //! Maps status values to payment states.
 
-use super::catalogue::{Column, Kind, Responses};
+use super::catalogue::{Column, ColumnTypeKind, StoredResponsePresence};
 use super::evidence::Certainty::{self, Sure, Unsure};
-use super::names::words;
+use super::names::split_name_into_words;
 
-/// The states of a payment in a mapping.
+/// The payment states to which a service's status values are mapped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum MappedState {
+pub enum MappedPaymentState {
     Created,
     Open,
     Unknown,
@@ -16,29 +16,30 @@ pub enum MappedState {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Meaning {
-    Is(MappedState),
-    /// Money is held: paid when nothing later exists, else on its way.
+enum StatusMeaning {
+    Is(MappedPaymentState),
+    /// The money is held. This counts as paid if no later status exists, and otherwise as still open.
     Held,
-    /// Refunded, or never captured if the most advanced state is a hold.
+    /// The payment was refunded, or was never captured if the service's most advanced status is an authorisation.
     Reversed,
 }
 
-use Meaning::{Held, Is, Reversed};
+use StatusMeaning::{Held, Is, Reversed};
 
-/// The first line that has a word of the status decides: `payment_failed` failed, `awaiting_payment` is open.
-const MEANINGS: &[(Meaning, &str)] = &[
+/// The words that give a payment status its meaning. The first list with a word of the status decides: `payment_failed`
+/// is failed, and `awaiting_payment` is open.
+const STATUS_WORD_MEANINGS: &[(StatusMeaning, &str)] = &[
     (
-        Is(MappedState::Unknown),
+        Is(MappedPaymentState::Unknown),
         "timeout timedout unknown indeterminate uncertain ambiguous doubt indoubt inconclusive reconciling reconciliation unconfirmed unresolved desconocido unbekannt inconnu",
     ),
     (
-        Is(MappedState::Refunded),
+        Is(MappedPaymentState::Refunded),
         "refund* reembols* erstattet rimborsat* rembours* estornad* devuelt* chargeback* chargedback dikembalikan iade",
     ),
     (Reversed, "reversed reversal reverse revertid*"),
     (
-        Is(MappedState::Failed),
+        Is(MappedPaymentState::Failed),
         "fail* error errored erred declin* reject* cancel* void* expir* abort* bounc* denied refus* \
          deny blocked unsuccessful exhausted dead deadletter compensated rolledback superseded terminated lapsed \
          return* abandon* invalid uncollectible insufficient fallid* rechazad* anulad* vencid* fehlgeschlagen \
@@ -47,7 +48,7 @@ const MEANINGS: &[(Meaning, &str)] = &[
          anulowan* ko nok",
     ),
     (
-        Is(MappedState::Open),
+        Is(MappedPaymentState::Open),
         "pending process processing progress wait* await* requir* need* submit* sending flight transit queue* run* start* \
          input incomplete due overdue challenge uncaptured attempted enqueued inflight inprogress compensating \
          broadcast* unpaid unsettled open initiat* ready schedul* paus* hold review retry* retri* locked busy working \
@@ -57,7 +58,7 @@ const MEANINGS: &[(Meaning, &str)] = &[
          isleniyor oczekuj* przetwarz* abiert* aberto ouvert* aperto",
     ),
     (
-        Is(MappedState::Created),
+        Is(MappedPaymentState::Created),
         "new created creat* draft* request* registered init initial initiali* checkout nuevo creado neu erstellt entwurf nouveau cree baru dibuat novo criado nieuw",
     ),
     (
@@ -65,7 +66,7 @@ const MEANINGS: &[(Meaning, &str)] = &[
         "funded verified authori* approv* accepted sent held reserved preauth* autoriz* autoris* genehmigt aprob* aprovad*",
     ),
     (
-        Is(MappedState::Succeeded),
+        Is(MappedPaymentState::Succeeded),
         "success* succeed* released paid complet* captur* settl* confirm* done finish* ok posted charged collected cleared \
          executed processed transferred disbursed fulfilled credited won deposited delivered shipped reconciled pagad* pago paga pagat* \
          exitos* exito bezahlt erledigt fertig abgeschlossen berhasil sukses selesai lunas dibayar reussi* paye payee \
@@ -74,8 +75,8 @@ const MEANINGS: &[(Meaning, &str)] = &[
     ),
 ];
 
-/// These begin like a final status, but the step has not ended.
-const RUNNING_STEPS: &[&str] = &[
+/// Words such as `capturing` that begin like a final payment status, but name an action that has not ended.
+const IN_PROGRESS_STATUS_WORDS: &[&str] = &[
     "capturing",
     "settling",
     "confirming",
@@ -90,41 +91,41 @@ const RUNNING_STEPS: &[&str] = &[
     "voiding",
 ];
 
-/// The words a status column may hold, with the state of each, and whether that is sure.
+/// The values that a status column may hold, with the payment state of each, and whether that mapping is certain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusValues {
-    states: Vec<(String, Option<MappedState>)>,
+    states: Vec<(String, Option<MappedPaymentState>)>,
     pub certainty: Certainty,
 }
 
 impl StatusValues {
     pub fn from_column(column: &Column) -> Self {
-        if column.kind() == Kind::Bool {
+        if column.kind() == ColumnTypeKind::Bool {
             let states = vec![
-                ("false".to_owned(), Some(MappedState::Open)),
-                ("true".to_owned(), Some(MappedState::Succeeded)),
+                ("false".to_owned(), Some(MappedPaymentState::Open)),
+                ("true".to_owned(), Some(MappedPaymentState::Succeeded)),
             ];
             return Self {
                 states,
                 certainty: Sure,
             };
         }
-        let explained = column.explained_words();
-        let mut reported = column.words();
+        let explained = column.values_explained_in_comment();
+        let mut reported = column.known_values();
         if reported.is_empty() {
             reported = explained.iter().map(|(word, _)| word.clone()).collect();
         }
         if reported.is_empty() {
             return Self {
                 states: column
-                    .default_word()
-                    .map(|word| usual(&word))
+                    .default_string_literal()
+                    .map(|word| typical_statuses_for_default(&word))
                     .unwrap_or_default(),
                 certainty: Unsure,
             };
         }
         if explained.is_empty() {
-            reported = column.words_with_default();
+            reported = column.known_values_with_default();
         }
         let meaning = |word: &String| {
             explained
@@ -133,11 +134,13 @@ impl StatusValues {
                 .map_or_else(|| word.clone(), |(_, means)| means.clone())
         };
         let means: Vec<String> = reported.iter().map(meaning).collect();
-        let mut states = states(&means);
+        let mut states = classify_status_values(&means);
         // Whatever it is called, a record's status means finished if all its rows have a response to replay.
         for (word, state) in reported.iter().zip(&mut states) {
-            if state.is_none() && column.responses(word) == Responses::Always {
-                *state = Some(MappedState::Succeeded);
+            if state.is_none()
+                && column.response_presence_for_status(word) == StoredResponsePresence::Always
+            {
+                *state = Some(MappedPaymentState::Succeeded);
             }
         }
         // A word that could be anything may belong to any of the states.
@@ -148,16 +151,16 @@ impl StatusValues {
                 .iter()
                 .any(|seen| seen.passes && seen.word == *word)
         };
-        let or_open = |(word, state): (String, Option<MappedState>)| {
-            let state = state.or_else(|| passing(&word).then_some(MappedState::Open));
+        let or_open = |(word, state): (String, Option<MappedPaymentState>)| {
+            let state = state.or_else(|| passing(&word).then_some(MappedPaymentState::Open));
             (word, state)
         };
         let states = reported.into_iter().zip(states).map(or_open).collect();
         Self { states, certainty }
     }
 
-    /// The words that could mean anything.
-    pub fn unnamed(&self) -> Vec<String> {
+    /// Returns the status values that could not be mapped to a state.
+    pub fn unmapped_values(&self) -> Vec<String> {
         self.states
             .iter()
             .filter(|(_, state)| state.is_none())
@@ -165,7 +168,7 @@ impl StatusValues {
             .collect()
     }
 
-    pub fn in_states(&self, wanted: &[MappedState]) -> Vec<String> {
+    pub fn values_in_states(&self, wanted: &[MappedPaymentState]) -> Vec<String> {
         let mine = self
             .states
             .iter()
@@ -174,8 +177,9 @@ impl StatusValues {
     }
 }
 
-/// What a status is usually made of when only the word of a new row is known. A word that never occurs does no harm.
-fn usual(default: &str) -> Vec<(String, Option<MappedState>)> {
+/// Returns the usual status values for a column of which only the default is known. A value that never occurs does no
+/// harm.
+fn typical_statuses_for_default(default: &str) -> Vec<(String, Option<MappedPaymentState>)> {
     let like_default = |word: &str| {
         if default == default.to_uppercase() {
             word.to_uppercase()
@@ -183,14 +187,17 @@ fn usual(default: &str) -> Vec<(String, Option<MappedState>)> {
             word.to_owned()
         }
     };
-    let state = states(&[default.to_owned()]).into_iter().flatten().next();
-    let Some(state @ (MappedState::Created | MappedState::Open)) = state else {
+    let state = classify_status_values(&[default.to_owned()])
+        .into_iter()
+        .flatten()
+        .next();
+    let Some(state @ (MappedPaymentState::Created | MappedPaymentState::Open)) = state else {
         return Vec::new();
     };
     let more = [
-        ("processing", MappedState::Open),
-        ("completed", MappedState::Succeeded),
-        ("failed", MappedState::Failed),
+        ("processing", MappedPaymentState::Open),
+        ("completed", MappedPaymentState::Succeeded),
+        ("failed", MappedPaymentState::Failed),
     ];
     let more = more
         .map(|(word, state)| (like_default(word), state))
@@ -200,43 +207,44 @@ fn usual(default: &str) -> Vec<(String, Option<MappedState>)> {
     all.map(|(word, state)| (word, Some(state))).collect()
 }
 
-/// The state of each word, in the order given; `None`: it could be anything.
-pub fn states(status_words: &[String]) -> Vec<Option<MappedState>> {
+/// Returns the state of each status value, in the order given. `None` stands for a value whose meaning is unclear.
+pub fn classify_status_values(status_words: &[String]) -> Vec<Option<MappedPaymentState>> {
     // WooCommerce is processing an order once it is paid. Its plain statuses are told by `on-hold`.
     let has_on_hold = status_words.iter().any(|word| word == "on-hold");
     let meaning_here = |word: &String| match word.as_str() {
-        "wc-processing" => Some(Is(MappedState::Succeeded)),
-        "processing" if has_on_hold => Some(Is(MappedState::Succeeded)),
-        word => meaning(word),
+        "wc-processing" => Some(Is(MappedPaymentState::Succeeded)),
+        "processing" if has_on_hold => Some(Is(MappedPaymentState::Succeeded)),
+        word => status_meaning(word),
     };
-    let meanings: Vec<Option<Meaning>> = status_words.iter().map(meaning_here).collect();
-    let has_end = meanings.contains(&Some(Is(MappedState::Succeeded)));
-    let state = |meaning: Option<Meaning>| match (meaning?, has_end) {
+    let meanings: Vec<Option<StatusMeaning>> = status_words.iter().map(meaning_here).collect();
+    let has_end = meanings.contains(&Some(Is(MappedPaymentState::Succeeded)));
+    let state = |meaning: Option<StatusMeaning>| match (meaning?, has_end) {
         (Is(state), _) => Some(state),
-        (Held, true) => Some(MappedState::Open),
-        (Held, false) => Some(MappedState::Succeeded),
-        (Reversed, true) => Some(MappedState::Refunded),
-        (Reversed, false) => Some(MappedState::Failed),
+        (Held, true) => Some(MappedPaymentState::Open),
+        (Held, false) => Some(MappedPaymentState::Succeeded),
+        (Reversed, true) => Some(MappedPaymentState::Refunded),
+        (Reversed, false) => Some(MappedPaymentState::Failed),
     };
     meanings.into_iter().map(state).collect()
 }
 
 /// The state that a time column such as `captured_at` marks.
-pub fn marked(name: &str) -> Option<MappedState> {
-    match meaning(name)? {
+pub fn state_implied_by_name(name: &str) -> Option<MappedPaymentState> {
+    match status_meaning(name)? {
         Is(state) => Some(state),
-        Held => Some(MappedState::Open),
-        Reversed => Some(MappedState::Refunded),
+        Held => Some(MappedPaymentState::Open),
+        Reversed => Some(MappedPaymentState::Refunded),
     }
 }
 
 /// Whether a status says that money is held, as `Authorized` does.
-pub fn is_hold(status: &str) -> bool {
-    meaning(status) == Some(Held)
+pub fn is_authorisation_hold_status(status: &str) -> bool {
+    status_meaning(status) == Some(Held)
 }
 
-/// The meaning of a status that names a step and how far it has come, which none of its words has alone.
-fn meaning_of_step(reported: &[String]) -> Option<Meaning> {
+/// Returns the meaning of a status that combines an action with its progress, such as `void_pending`, which none of its
+/// words has alone.
+fn compound_status_meaning(reported: &[String]) -> Option<StatusMeaning> {
     let has = |stems: &[&str]| {
         reported
             .iter()
@@ -254,23 +262,23 @@ fn meaning_of_step(reported: &[String]) -> Option<Meaning> {
     let is_not_undone = has(&["void", "cancel", "revers"]) && (is_under_way || has_failed);
     let may_be_retried =
         has_failed && has(&["retry", "transient", "temporar"]) && !has(&["non", "no", "exhaust"]);
-    let is_running = has(RUNNING_STEPS) && !has_failed;
+    let is_running = has(IN_PROGRESS_STATUS_WORDS) && !has_failed;
     let is_not_refunded = has(&["refund"]) && (is_under_way || has_failed || has(&["refunding"]));
     let is_partly_captured = has(&["partial"]) && has(&["captured", "charged"]);
     if is_not_refunded || is_partly_captured {
-        Some(Is(MappedState::Succeeded))
+        Some(Is(MappedPaymentState::Succeeded))
     } else if is_not_undone || may_be_retried || is_running {
-        Some(Is(MappedState::Open))
+        Some(Is(MappedPaymentState::Open))
     } else if has(&["not"]) && has(&["started", "sent", "initiated", "submitted"]) {
-        Some(Is(MappedState::Created))
+        Some(Is(MappedPaymentState::Created))
     } else {
         None
     }
 }
 
-fn meaning(status: &str) -> Option<Meaning> {
-    let mut reported = words(status);
-    if let Some(meaning) = meaning_of_step(&reported) {
+fn status_meaning(status: &str) -> Option<StatusMeaning> {
+    let mut reported = split_name_into_words(status);
+    if let Some(meaning) = compound_status_meaning(&reported) {
         return Some(meaning);
     }
     reported.push(reported.concat());
@@ -281,13 +289,13 @@ fn meaning(status: &str) -> Option<Meaning> {
     let negated = reported
         .iter()
         .any(|word| ["not", "no", "non", "nicht", "un"].contains(&word.as_str()));
-    let found = MEANINGS
+    let found = STATUS_WORD_MEANINGS
         .iter()
         .find(|(_, words)| words.split_whitespace().any(has))
         .map(|(meaning, _)| *meaning);
     match (found, negated) {
-        (Some(Is(MappedState::Succeeded)), true) => Some(Is(MappedState::Open)),
-        (found @ Some(Is(MappedState::Failed)), true) if has("retry*") => found,
+        (Some(Is(MappedPaymentState::Succeeded)), true) => Some(Is(MappedPaymentState::Open)),
+        (found @ Some(Is(MappedPaymentState::Failed)), true) if has("retry*") => found,
         (found, false) => found,
         (Some(_) | None, true) => None,
     }
@@ -295,12 +303,12 @@ fn meaning(status: &str) -> Option<Meaning> {
 
 #[cfg(test)]
 mod tests {
-    use super::MappedState::{Created, Failed, Open, Refunded, Succeeded, Unknown};
+    use super::MappedPaymentState::{Created, Failed, Open, Refunded, Succeeded, Unknown};
     use super::*;
 
-    fn states_in(text: &str) -> Vec<Option<MappedState>> {
+    fn states_in(text: &str) -> Vec<Option<MappedPaymentState>> {
         let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
-        states(&words)
+        classify_status_values(&words)
     }
 
     #[test]

@@ -5,26 +5,26 @@
 
 use std::cmp::Reverse;
 
-use super::catalogue::{Column, Kind, Table};
+use super::catalogue::{Column, ColumnTypeKind, Table};
 use super::evidence::Certainty::Sure;
-use super::evidence::weigh;
-use super::lexicon::Sense as S;
-use super::names::senses;
-use super::proposal::Relation;
+use super::evidence::score_candidate_column;
+use super::lexicon::WordMeaning as S;
+use super::names::name_meanings;
+use super::proposal::ProposedTableMapping;
 use super::{Discovery, Inspector, roles};
-use mapping::Source;
+use mapping::ColumnRoleSource;
 use payments::ids::ProviderRef;
 use provider::HttpProvider;
 
 /// The most columns whose values are sent to the provider.
-const MOST_COLUMNS: usize = 4;
+const MAX_CHECKED_COLUMNS: usize = 4;
 
-/// The number of paid rows that are tried for each column.
-const TRIED_ROWS: usize = 2;
+/// The number of paid rows whose value is looked up at the provider for each candidate id column.
+const ROWS_TRIED_PER_COLUMN: usize = 2;
 
-/// What the ids of a column name. A row's most direct id is used.
+/// What the ids in a column identify at the provider. A row's most direct id is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Names {
+enum StoredProviderIdKind {
     Charge,
     /// Another id of the same charge, such as our reference.
     Alias,
@@ -34,25 +34,35 @@ enum Names {
 impl Inspector<'_> {
     /// Maps `provider_ref` to the columns whose values the provider knows. If it knows none, or there
     /// is only one candidate, the proposal stays as it is.
-    pub(super) async fn find_stored_ids(&self, found: &mut Discovery, provider: &HttpProvider) {
-        let Some((table, payments)) = found.payments() else {
+    pub(super) async fn find_id_columns_via_provider(
+        &self,
+        found: &mut Discovery,
+        provider: &HttpProvider,
+    ) {
+        let Some((table, payments)) = found.mapped_payments_table() else {
             return;
         };
         let proposed = payments.column("provider_ref");
         let is_expression = proposed.is_none() && payments.get("provider_ref").is_some();
-        let Some(is_paid) = payments.condition(table, &["succeeded"]) else {
+        let Some(is_paid) = payments.sql_condition_for_states(table, &["succeeded"]) else {
             return;
         };
-        let columns = candidates(table, payments);
+        let columns = provider_id_candidates(table, payments);
         let is_open = columns
             .iter()
             .any(|one| Some(one.name.as_str()) != proposed);
-        if found.related.has_stripe_ids || is_expression || !is_open || !provider.reads_by_id() {
+        if found.related.has_stripe_ids
+            || is_expression
+            || !is_open
+            || !provider.can_fetch_charge_by_id()
+        {
             return;
         }
         let mut known = Vec::new();
         for column in columns {
-            let names = self.ask_about(table, column, &is_paid, provider).await;
+            let names = self
+                .look_up_column_ids(table, column, &is_paid, provider)
+                .await;
             known.extend(names.map(|names| (names, column)));
         }
         known.sort_by_key(|(names, _)| *names);
@@ -62,38 +72,41 @@ impl Inspector<'_> {
             (Some(first), Some(second)) if !first.required => {
                 let [first, second] =
                     [first, second].map(|one| format!("nullif({}::text, '')", one.written));
-                Source::Sql(format!("coalesce({first}, {second})"))
+                ColumnRoleSource::Sql(format!("coalesce({first}, {second})"))
             }
-            (Some(first), _) => Source::One(first.name.clone()),
+            (Some(first), _) => ColumnRoleSource::One(first.name.clone()),
         };
         if let Some(payments) = &mut found.proposal.payments {
             payments.set("provider_ref", source, Sure);
         }
     }
 
-    /// Returns what a column's ids name, if the provider knows one of its newest paid rows by them.
-    async fn ask_about(
+    /// Returns the kind of provider object that a column's ids identify, if the provider knows one of its newest paid
+    /// rows by them.
+    async fn look_up_column_ids(
         &self,
         table: &Table,
         column: &Column,
         is_paid: &str,
         provider: &HttpProvider,
-    ) -> Option<Names> {
+    ) -> Option<StoredProviderIdKind> {
         let value = std::slice::from_ref(&column.written);
         let condition = format!("({is_paid}) AND {}::text <> ''", column.written);
-        let rows = self.read_values(table, value, &condition, TRIED_ROWS).await;
+        let rows = self
+            .read_expression_values(table, value, &condition, ROWS_TRIED_PER_COLUMN)
+            .await;
         for id in rows
             .iter()
             .filter_map(|row| row.get(0))
             .map(ProviderRef::new)
         {
-            if let Ok(Some(found)) = provider.inspect(&id, None).await {
+            if let Ok(Some(found)) = provider.inspect_charge(&id, None).await {
                 return Some(if found.charge.provider_ref == id {
-                    Names::Charge
+                    StoredProviderIdKind::Charge
                 } else if found.charge.details.checkouts.contains(&id) {
-                    Names::Checkout
+                    StoredProviderIdKind::Checkout
                 } else {
-                    Names::Alias
+                    StoredProviderIdKind::Alias
                 });
             }
         }
@@ -102,26 +115,30 @@ impl Inspector<'_> {
 }
 
 /// The columns that are named like an id of a payment, the likeliest first.
-fn candidates<'t>(table: &'t Table, payments: &Relation) -> Vec<&'t Column> {
+fn provider_id_candidates<'t>(
+    table: &'t Table,
+    payments: &ProposedTableMapping,
+) -> Vec<&'t Column> {
     let is_candidate = |column: &&Column| {
-        let name = senses(&column.name);
+        let name = name_meanings(&column.name);
         let has = |any: &[S]| name.iter().flatten().any(|sense| any.contains(sense));
-        let is_ours = column.kind() == Kind::Whole && !has(&[S::Provider, S::Movement]);
-        match payments.role_of(&column.name) {
+        let is_ours = column.kind() == ColumnTypeKind::Whole && !has(&[S::Provider, S::Movement]);
+        match payments.field_mapped_to_column(&column.name) {
             Some(role) => role == "provider_ref",
             None => {
                 has(&[S::Id, S::Reference, S::ProviderRef, S::ProviderId])
                     && !has(&[S::Customer, S::Account, S::Method, S::Card, S::Refund])
                     && !has(&[S::Event, S::Idempotency, S::Tenant, S::Subscription])
                     && !is_ours
-                    && !table.is_link(column)
+                    && !table.is_foreign_key_column(column)
             }
         }
     };
-    let weight = |column: &Column| weigh(&roles::PROVIDER_REF, table, column);
+    let weight =
+        |column: &Column| score_candidate_column(&roles::PROVIDER_REF_COLUMN_RULES, table, column);
     let mut columns: Vec<&Column> = table.columns.iter().filter(is_candidate).collect();
     columns.retain(|column| weight(column).is_some());
     columns.sort_by_key(|column| Reverse(weight(column)));
-    columns.truncate(MOST_COLUMNS);
+    columns.truncate(MAX_CHECKED_COLUMNS);
     columns
 }

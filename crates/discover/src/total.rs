@@ -1,17 +1,17 @@
 //! Finds what an order costs, by comparing its columns with the amounts that were paid.
 
 use super::Inspector;
-use super::catalogue::{Column, Kind, Table};
-use super::field::Field;
-use super::names::words;
-use super::order::Order;
-use super::proposal::Relation;
-use super::values::Values;
+use super::catalogue::{Column, ColumnTypeKind, Table};
+use super::field::DirectOrJoinedColumn;
+use super::names::split_name_into_words;
+use super::order::DiscoveredOrderTable;
+use super::proposal::ProposedTableMapping;
+use super::values::SampledRowValues;
 
-const SAMPLE: usize = 200;
+const SAMPLE_ROW_COUNT: usize = 200;
 
-/// What the words of a name say for the full price.
-const WEIGHTS: &[(&str, i32)] = &[
+/// How strongly each word in a column's name suggests the order's full price.
+const ORDER_TOTAL_WORD_SCORES: &[(&str, i32)] = &[
     ("total", 4),
     ("amount", 3),
     ("price", 2),
@@ -26,8 +26,8 @@ const WEIGHTS: &[(&str, i32)] = &[
     ("excl", -3),
 ];
 
-/// These are 0 while an order is unpaid, although they equal the amount of every paid one.
-const SET_BY_PAYMENT: &[&str] = &[
+/// Columns with these words are 0 while an order is unpaid, although they equal the amount of every paid one.
+const PAID_AMOUNT_WORDS: &[&str] = &[
     "paid",
     "payment",
     "captured",
@@ -36,52 +36,62 @@ const SET_BY_PAYMENT: &[&str] = &[
     "received",
 ];
 
-const PARTS: &[&str] = &["sub", "subtotal", "item", "items"];
-const ADDITIONS: &[&str] = &["shipping", "delivery", "tax"];
+const SUBTOTAL_WORDS: &[&str] = &["sub", "subtotal", "item", "items"];
+const SURCHARGE_WORDS: &[&str] = &["shipping", "delivery", "tax"];
 
-/// How an order's unit may differ from the payment's.
-const SCALES: &[(f64, &str)] = &[(1.0, ""), (100.0, " * 100"), (0.01, " / 100.0")];
+/// The factors by which the unit of an order's total may differ from the payment's, each with its SQL suffix.
+const UNIT_SCALE_FACTORS: &[(f64, &str)] = &[(1.0, ""), (100.0, " * 100"), (0.01, " / 100.0")];
 
 impl Inspector<'_> {
     /// The SQL of an order's total in the unit of the payments, for the order with the alias `o`.
-    pub(super) async fn find_total(
+    pub(super) async fn find_order_total_sql(
         &self,
-        order: &Order,
-        (table, payments): (&Table, &Relation),
+        order: &DiscoveredOrderTable,
+        (table, payments): (&Table, &ProposedTableMapping),
     ) -> Option<String> {
         let columns: Vec<&Column> = order
             .table
             .columns
             .iter()
-            .filter(|column| matches!(column.kind(), Kind::Whole | Kind::Decimal))
-            .filter(|column| !order.table.is_link(column) && !has_word(column, SET_BY_PAYMENT))
+            .filter(|column| {
+                matches!(
+                    column.kind(),
+                    ColumnTypeKind::Whole | ColumnTypeKind::Decimal
+                )
+            })
+            .filter(|column| {
+                !order.table.is_foreign_key_column(column)
+                    && !column_name_has_word(column, PAID_AMOUNT_WORDS)
+            })
             .collect();
         let mut expressions: Vec<String> = columns
             .iter()
-            .map(|column| order.sql_from_payment(&Field::own(column)))
+            .map(|column| {
+                order.order_field_sql_for_payment(&DirectOrJoinedColumn::from_own_column(column))
+            })
             .collect();
-        expressions.push(payments.sql(table, "amount")?);
-        let is_paid = payments.condition(table, &["succeeded"])?;
+        expressions.push(payments.mapped_field_sql(table, "amount")?);
+        let is_paid = payments.sql_condition_for_states(table, &["succeeded"])?;
         let rows = self
-            .read_values(table, &expressions, &is_paid, SAMPLE)
+            .read_expression_values(table, &expressions, &is_paid, SAMPLE_ROW_COUNT)
             .await;
-        best_sum(&columns, &rows)
+        best_order_total_sql(&columns, &rows)
     }
 }
 
-fn has_word(column: &Column, any: &[&str]) -> bool {
-    words(&column.name)
+fn column_name_has_word(column: &Column, any: &[&str]) -> bool {
+    split_name_into_words(&column.name)
         .iter()
         .any(|word| any.contains(&word.as_str()))
 }
 
 /// The sum of columns that equals the paid amount most often, and in four of five rows at least. The amount is a row's last value.
-fn best_sum(columns: &[&Column], rows: &[Values]) -> Option<String> {
-    let number = |row: &Values, position: usize| row.get(position)?.parse::<f64>().ok();
+fn best_order_total_sql(columns: &[&Column], rows: &[SampledRowValues]) -> Option<String> {
+    let number = |row: &SampledRowValues, position: usize| row.get(position)?.parse::<f64>().ok();
     let mut best: Option<((usize, i32), String)> = None;
-    for sum in sums(columns) {
-        for (factor, scale) in SCALES {
-            let equals_amount = |row: &&Values| {
+    for sum in candidate_order_totals(columns) {
+        for (factor, scale) in UNIT_SCALE_FACTORS {
+            let equals_amount = |row: &&SampledRowValues| {
                 let parts = sum
                     .iter()
                     .filter_map(|(position, _)| number(row, *position));
@@ -89,7 +99,7 @@ fn best_sum(columns: &[&Column], rows: &[Values]) -> Option<String> {
                 number(row, columns.len()).is_some_and(|amount| (amount - total).abs() < 0.001)
             };
             let matches = rows.iter().filter(equals_amount).count();
-            let rank = (matches, weigh(&sum));
+            let rank = (matches, score_sum_by_names(&sum));
             let is_enough =
                 matches > 0 && matches.saturating_mul(5) >= rows.len().saturating_mul(4);
             if is_enough && best.as_ref().is_none_or(|(best, _)| rank > *best) {
@@ -100,47 +110,58 @@ fn best_sum(columns: &[&Column], rows: &[Values]) -> Option<String> {
     best.map(|(_, sql)| sql)
 }
 
-/// Columns with their positions in a row.
-type Sum<'c> = Vec<(usize, &'c Column)>;
+/// The order's columns that add up to its total, each with its position in a sampled row.
+type SummedColumns<'c> = Vec<(usize, &'c Column)>;
 
-/// Each column alone, and a subtotal with one or two additions such as shipping.
-fn sums<'c>(columns: &[&'c Column]) -> Vec<Sum<'c>> {
+/// Returns the sums that may be an order's total: each column alone, and a subtotal with one or two additions such as
+/// shipping.
+fn candidate_order_totals<'c>(columns: &[&'c Column]) -> Vec<SummedColumns<'c>> {
     let all = || columns.iter().copied().enumerate();
-    let additions: Sum<'c> = all()
-        .filter(|(_, column)| has_word(column, ADDITIONS) && !has_word(column, PARTS))
+    let additions: SummedColumns<'c> = all()
+        .filter(|(_, column)| {
+            column_name_has_word(column, SURCHARGE_WORDS)
+                && !column_name_has_word(column, SUBTOTAL_WORDS)
+        })
         .collect();
-    let mut sums: Vec<Sum<'c>> = all().map(|column| vec![column]).collect();
-    for part in all().filter(|(_, column)| has_word(column, PARTS)) {
+    let mut sums: Vec<SummedColumns<'c>> = all().map(|column| vec![column]).collect();
+    for part in all().filter(|(_, column)| column_name_has_word(column, SUBTOTAL_WORDS)) {
         for (position, first) in additions.iter().enumerate() {
             sums.push(vec![part, *first]);
             // `shipping` and `shipping_with_tax` are the same addition.
             let others = additions.iter().skip(position.saturating_add(1));
-            let different = others
-                .filter(|(_, second)| words(&second.name).first() != words(&first.1.name).first());
+            let different = others.filter(|(_, second)| {
+                split_name_into_words(&second.name).first()
+                    != split_name_into_words(&first.1.name).first()
+            });
             sums.extend(different.map(|second| vec![part, *first, *second]));
         }
     }
     sums
 }
 
-/// Decides between sums that rows cannot tell apart, as where shipping has been free so far.
-fn weigh(sum: &Sum<'_>) -> i32 {
+/// Scores a sum by its column names, to decide between sums that the rows cannot tell apart, as where shipping has been
+/// free so far.
+fn score_sum_by_names(sum: &SummedColumns<'_>) -> i32 {
     let names: Vec<String> = sum
         .iter()
-        .flat_map(|(_, column)| words(&column.name))
+        .flat_map(|(_, column)| split_name_into_words(&column.name))
         .collect();
     let by_words: i32 = names
         .iter()
-        .filter_map(|word| WEIGHTS.iter().find(|(known, _)| known == word))
+        .filter_map(|word| {
+            ORDER_TOTAL_WORD_SCORES
+                .iter()
+                .find(|(known, _)| known == word)
+        })
         .map(|(_, weight)| *weight)
         .sum();
-    let is_full_price = matches!(sum.as_slice(), [(_, only)] if has_word(only, &["total", "amount"]) && !has_word(only, PARTS));
+    let is_full_price = matches!(sum.as_slice(), [(_, only)] if column_name_has_word(only, &["total", "amount"]) && !column_name_has_word(only, SUBTOTAL_WORDS));
     by_words
         .saturating_add(i32::from(sum.len() > 1))
         .saturating_add(if is_full_price { 10 } else { 0 })
 }
 
-fn sum_sql(sum: &Sum<'_>, scale: &str) -> String {
+fn sum_sql(sum: &SummedColumns<'_>, scale: &str) -> String {
     let parts: Vec<String> = sum
         .iter()
         .map(|(_, column)| {

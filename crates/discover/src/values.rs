@@ -4,22 +4,22 @@ use serde_json::Value;
 
 use super::Inspector;
 use super::catalogue::Table;
-use super::evidence::choose;
-use super::{ROWS, not_seen, roles, sample};
+use super::evidence::best_scoring_column;
+use super::{TABLE_SAMPLE_TIMEOUT, roles, sample, sample_or_log_error};
 
-const VALUES: &str = "SELECT pg_catalog.to_jsonb(ARRAY[{values}]) AS document FROM (\
+const RECENT_VALUES_SQL: &str = "SELECT pg_catalog.to_jsonb(ARRAY[{values}]) AS document FROM (\
     SELECT {columns} FROM (SELECT {columns} FROM {from}{part}) AS t WHERE {condition}{order} LIMIT {limit}\
     ) AS t";
 
-const IS_UNIQUE: &str = "SELECT pg_catalog.to_jsonb(count(*) > 0 AND count(*) = count(DISTINCT {column})) AS document \
+const UNIQUENESS_CHECK_SQL: &str = "SELECT pg_catalog.to_jsonb(count(*) > 0 AND count(*) = count(DISTINCT {column})) AS document \
     FROM (SELECT {column} FROM {from}{part}) AS t";
 
 /// The values of one row as texts, in the order of the expressions. NULL and the empty text are `None`.
-pub(super) struct Values(Vec<Option<String>>);
+pub(super) struct SampledRowValues(Vec<Option<String>>);
 
-impl Values {
+impl SampledRowValues {
     #[cfg(test)]
-    pub(super) fn of(texts: &[&str]) -> Self {
+    pub(super) fn from_texts(texts: &[&str]) -> Self {
         Self(texts.iter().map(|text| Some((*text).to_owned())).collect())
     }
 
@@ -30,7 +30,7 @@ impl Values {
             .filter(|text| !text.is_empty())
     }
 
-    pub(super) fn forget(&mut self, position: usize) {
+    pub(super) fn clear_value(&mut self, position: usize) {
         self.0.get_mut(position).and_then(Option::take);
     }
 
@@ -40,62 +40,63 @@ impl Values {
 }
 
 impl Inspector<'_> {
-    /// In the expressions and the condition, the table has the alias `t`.
-    pub(super) async fn read_values(
+    /// Reads SQL expressions for the newest rows that meet a condition. In the expressions and the condition, the table
+    /// has the alias `t`.
+    pub(super) async fn read_expression_values(
         &self,
         table: &Table,
         expressions: &[String],
         condition: &str,
         limit: usize,
-    ) -> Vec<Values> {
+    ) -> Vec<SampledRowValues> {
         let values: Vec<String> = expressions
             .iter()
             .map(|expression| format!("({expression})::text"))
             .collect();
-        let order = choose(&roles::CREATED, table, &[])
+        let order = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, table, &[])
             .map(|(column, _)| column)
-            .or(table.primary_column())
+            .or(table.primary_key_column())
             .map(|column| format!(" ORDER BY {} DESC NULLS LAST", column.written))
             .unwrap_or_default();
-        let sql = sample::fill(
-            VALUES,
+        let sql = sample::fill_sql_template(
+            RECENT_VALUES_SQL,
             &[
                 ("values", &values.join(", ")),
                 ("columns", &table.column_list()),
                 ("from", &table.written),
-                ("part", &sample::part(table)),
+                ("part", &sample::large_table_limit_clause(table)),
                 ("condition", condition),
                 ("order", &order),
                 ("limit", &limit.to_string()),
             ],
         );
-        self.read_documents(sql)
+        self.query_json_values(sql)
             .await
             .into_iter()
-            .filter_map(|document| serde_json::from_value(document).ok().map(Values))
+            .filter_map(|document| serde_json::from_value(document).ok().map(SampledRowValues))
             .collect()
     }
 
-    /// Whether the table has rows, and each has a value of its own in the column.
+    /// Whether the table has rows, and each has a distinct, non-NULL value in the column.
     pub(super) async fn has_unique_values(&self, table: &Table, column: &str) -> bool {
-        let sql = sample::fill(
-            IS_UNIQUE,
+        let sql = sample::fill_sql_template(
+            UNIQUENESS_CHECK_SQL,
             &[
                 ("column", column),
                 ("from", &table.written),
-                ("part", &sample::part(table)),
+                ("part", &sample::large_table_limit_clause(table)),
             ],
         );
-        self.read_documents(sql).await == [Value::Bool(true)]
+        self.query_json_values(sql).await == [Value::Bool(true)]
     }
 
-    async fn read_documents(&self, sql: String) -> Vec<Value> {
-        let statement = sample::statement("recent values", sql, 0);
-        let read = self
-            .store
-            .read_interactive(ROWS, "reading recent rows", async |reading| {
-                reading.ask::<Value>(&statement, &[]).await
-            });
-        not_seen(read.await).unwrap_or_default()
+    async fn query_json_values(&self, sql: String) -> Vec<Value> {
+        let statement = sample::sampling_statement("recent values", sql, 0);
+        let read = self.store.run_interactive_read(
+            TABLE_SAMPLE_TIMEOUT,
+            "reading recent rows",
+            async |reading| reading.run_query::<Value>(&statement, &[]).await,
+        );
+        sample_or_log_error(read.await).unwrap_or_default()
     }
 }

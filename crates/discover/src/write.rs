@@ -5,19 +5,19 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
-use crate::{Certainty, Proposal, Relation};
-use mapping::{SAME_ROW, Source};
-use payments::links::{LinkColumn, Links};
+use crate::{Certainty, Proposal, ProposedTableMapping};
+use mapping::{ColumnRoleSource, PAYMENTS_TABLE_MARKER};
+use payments::links::{ChargeLinkColumn, Links};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::{commented, provider_section};
 
 /// The first line of a new configuration file.
-pub const NEW_FILE: &str =
+pub const NEW_FILE_HEADER: &str =
     "## Configuration for this database, written by unstuck init. You can edit it.\n";
 
-/// The roles that resume needs, which a mapping from an earlier version does not have.
-const RECOVERY_ROLES: &[&str] = &[
+/// The mapping fields that a resume needs, and that a table mapping from an earlier version does not have.
+const FIELDS_NEEDED_FOR_RESUME: &[&str] = &[
     "record",
     "id",
     "payment_id",
@@ -30,41 +30,43 @@ const RECOVERY_ROLES: &[&str] = &[
     "provider_key",
 ];
 
-/// The roles that links refer to. Learned links fit an existing mapping only if it has these as they are proposed.
-const LINKED_ROLES: &[(&str, &[&str])] = &[
+/// The mapping fields that charge links refer to. Inferred links fit an existing table mapping only if it has these
+/// fields as proposed.
+const FIELDS_USED_BY_CHARGE_LINKS: &[(&str, &[&str])] = &[
     ("payments", &["id", "order_id", "provider_key"]),
     ("orders", &["id", "code"]),
 ];
 
-/// Roles that only the provider can show, so that a run without it could not write them.
-const LEARNED_ROLES: &[&str] = &["reference", "provider_account", "provider_key"];
+/// The mapping fields that only the provider's charges reveal, so that an `init` run without the provider could not
+/// write them.
+const FIELDS_INFERRED_FROM_PROVIDER: &[&str] = &["reference", "provider_account", "provider_key"];
 
 /// The parts to add to a configuration.
 #[derive(Debug, Clone, Copy)]
-pub struct Addition<'a> {
+pub struct ConfigAddition<'a> {
     pub schema: &'a str,
     pub mapping: &'a Proposal,
-    pub finish: FinishText<'a>,
-    /// A provider's name, and the links that were learned from it.
+    pub finish: ResumeConfigText<'a>,
+    /// A provider's name, and the links between its charge fields and our columns that its charges showed.
     pub links: Option<(&'a str, &'a Links)>,
     /// The id that the service sends as that provider's reference, if it is not the payment's.
-    pub reference: Option<LinkColumn>,
+    pub reference: Option<ChargeLinkColumn>,
     /// The commented-out section of a provider. It is written only with a new schema.
     pub provider_comment: Option<&'a str>,
 }
 
-/// The proposed `[finish]`. It is added only to a schema that has none.
+/// The proposed `[finish]` section, which says what a resume writes. It is added only to a schema that has none.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct FinishText<'a> {
-    /// Its commented-out form.
+pub struct ResumeConfigText<'a> {
+    /// The commented-out form of the `[finish]` section.
     pub commented: &'a str,
-    /// The sections that are turned on. They replace the commented-out form.
+    /// The enabled `[finish]` sections. They replace the commented-out form.
     pub active: Option<&'a str>,
 }
 
-/// A configuration with a proposal added to it.
+/// The text of a configuration after the proposed table mapping was added to it.
 #[derive(Debug)]
-pub struct Merged {
+pub struct MergedConfig {
     pub text: String,
     /// Proposed lines that were not written, because their sections already exist.
     pub suggestions: String,
@@ -74,8 +76,11 @@ pub struct Merged {
 ///
 /// # Errors
 /// Fails if the text is not TOML, or if the schema is not written as sections.
-pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
-    let Addition {
+pub fn merge_into_config(
+    text: &str,
+    addition: &ConfigAddition<'_>,
+) -> Result<MergedConfig, String> {
+    let ConfigAddition {
         schema,
         mapping: proposal,
         finish,
@@ -84,27 +89,30 @@ pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
     let mut document: DocumentMut = text
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
-    let described = section(section(document.as_table_mut(), "schemas")?, schema)?;
+    let described = get_or_create_section(
+        get_or_create_section(document.as_table_mut(), "schemas")?,
+        schema,
+    )?;
     let has_finish = described.contains_key("finish");
-    let has_commented_finish = text.contains(&commented::finish_heading(schema));
-    let tables = section(described, "tables")?;
+    let has_commented_finish = text.contains(&commented::resume_config_heading(schema));
+    let tables = get_or_create_section(described, "tables")?;
     let is_new = !tables.contains_key("payments") && !tables.contains_key("idempotency_keys");
     let mut unsure = Vec::new();
     let mut suggestions = String::new();
     let mut same_tables = true;
-    let links_fit = is_new || has_linked_roles(tables, proposal);
-    for (name, relation) in relations(proposal) {
-        let (mut table, mut unconfirmed) = table(name, relation, proposal);
+    let links_fit = is_new || charge_links_fit_existing_mapping(tables, proposal);
+    for (name, relation) in table_mappings_to_write(proposal) {
+        let (mut table, mut unconfirmed) = table_mapping_to_toml(name, relation, proposal);
         // The orders' id has to be what the payments' `order_id` holds, and a person may have left them out on purpose.
         if name == "orders" && !is_new {
             continue;
         }
         if let Some(existing) = tables.get_mut(name) {
             if links_fit {
-                add_learned_roles(existing, &table);
+                add_fields_inferred_from_provider(existing, &table);
             }
             if is_same_table(existing, &table) {
-                suggestions.push_str(&missing_roles(schema, name, existing, &table));
+                suggestions.push_str(&missing_resume_field_lines(schema, name, existing, &table));
             } else {
                 same_tables = false;
             }
@@ -114,7 +122,10 @@ pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
         if !is_new && table.remove("record").is_some() {
             unconfirmed.retain(|role| role != "payments.record");
         }
-        append_comments(&mut table, &commented::section_lines(name, proposal));
+        append_comments(
+            &mut table,
+            &commented::commented_provider_key_lines(name, proposal),
+        );
         tables.insert(name, Item::Table(table));
         unsure.extend(unconfirmed);
     }
@@ -127,47 +138,50 @@ pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
             .extend(unsure);
     }
     if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
-        provider_section::add_links(&mut document, provider, links);
+        provider_section::add_charge_links_setting(&mut document, provider, links);
         if let Some(reference) = addition.reference {
-            provider_section::add_reference(&mut document, provider, reference);
+            provider_section::add_reference_setting(&mut document, provider, reference);
         }
     }
     let mut text = document.to_string();
     if let Some(comment) = addition.provider_comment.filter(|_| is_new) {
-        append(&mut text, comment);
+        append_section(&mut text, comment);
     }
-    let is_writable = proposal.is_writable();
+    let is_writable = proposal.has_writable_payments();
     if !same_tables {
         suggestions.clear();
     } else if let Some(active) = finish.active.filter(|_| !has_finish && is_writable) {
         text = text.replace(finish.commented, "");
-        append(&mut text, active);
+        append_section(&mut text, active);
     } else if !has_finish && !has_commented_finish && is_writable && !finish.commented.is_empty() {
         let place = if is_new { &mut text } else { &mut suggestions };
         place.push('\n');
         place.push_str(finish.commented);
     }
-    Ok(Merged { text, suggestions })
+    Ok(MergedConfig { text, suggestions })
 }
 
 /// Adds a section at the end of a text, after an empty line.
-pub fn append(text: &mut String, section: &str) {
+pub fn append_section(text: &mut String, section: &str) {
     while !text.is_empty() && !text.ends_with("\n\n") {
         text.push('\n');
     }
     text.push_str(section);
 }
 
-fn has_linked_roles(tables: &Table, proposal: &Proposal) -> bool {
+fn charge_links_fit_existing_mapping(tables: &Table, proposal: &Proposal) -> bool {
     let text = |item: Option<&Item>| item.map(|item| item.as_str().map(str::to_owned));
-    LINKED_ROLES.iter().all(|(name, roles)| {
-        let Some((_, relation)) = relations(proposal).find(|(known, _)| known == name) else {
+    FIELDS_USED_BY_CHARGE_LINKS.iter().all(|(name, roles)| {
+        let Some((_, relation)) =
+            table_mappings_to_write(proposal).find(|(known, _)| known == name)
+        else {
             return true;
         };
-        let (proposed, _) = table(name, relation, proposal);
+        let (proposed, _) = table_mapping_to_toml(name, relation, proposal);
         tables.get(name).is_some_and(|existing| {
             let is_same = |role: &&str| {
-                let is_addable = LEARNED_ROLES.contains(role) && existing.get(role).is_none();
+                let is_addable =
+                    FIELDS_INFERRED_FROM_PROVIDER.contains(role) && existing.get(role).is_none();
                 is_addable
                     || proposed.get(role).is_none()
                     || text(existing.get(role)) == text(proposed.get(role))
@@ -181,11 +195,11 @@ fn has_linked_roles(tables: &Table, proposal: &Proposal) -> bool {
     })
 }
 
-fn add_learned_roles(existing: &mut Item, proposed: &Table) {
+fn add_fields_inferred_from_provider(existing: &mut Item, proposed: &Table) {
     let Some(existing) = existing.as_table_like_mut() else {
         return;
     };
-    for role in LEARNED_ROLES {
+    for role in FIELDS_INFERRED_FROM_PROVIDER {
         if let Some(item) = proposed.get(role).filter(|_| !existing.contains_key(role)) {
             existing.insert(role, item.clone());
         }
@@ -200,9 +214,15 @@ fn is_same_table(existing: &Item, proposed: &Table) -> bool {
     name(existing.get("from")) == name(proposed.get("from"))
 }
 
-/// The proposed recovery roles that an existing section lacks, under its heading.
-fn missing_roles(schema: &str, name: &str, existing: &Item, proposed: &Table) -> String {
-    let lines: Vec<String> = RECOVERY_ROLES
+/// Returns the proposed settings that a resume needs and an existing table section lacks, as TOML lines under that
+/// section's heading.
+fn missing_resume_field_lines(
+    schema: &str,
+    name: &str,
+    existing: &Item,
+    proposed: &Table,
+) -> String {
+    let lines: Vec<String> = FIELDS_NEEDED_FOR_RESUME
         .iter()
         .filter(|role| existing.get(role).is_none())
         .filter_map(|role| Some(format!("{role} = {}\n", proposed.get(role)?)))
@@ -226,7 +246,7 @@ fn append_comments(table: &mut Table, lines: &str) {
 }
 
 /// Replaces the file atomically, so that a full disk cannot destroy the configuration.
-pub fn save(file: &Path, text: &str) -> io::Result<()> {
+pub fn save_config_atomically(file: &Path, text: &str) -> io::Result<()> {
     let file = file.canonicalize().or_else(|_| std::path::absolute(file))?;
     let folder = file.parent().unwrap_or(&file);
     let mut new = tempfile::Builder::new()
@@ -241,15 +261,18 @@ pub fn save(file: &Path, text: &str) -> io::Result<()> {
     Ok(new.persist(file).map(drop)?)
 }
 
-/// The relations to write, with their names there.
-fn relations(proposal: &Proposal) -> impl Iterator<Item = (&'static str, &Relation)> {
+/// Returns the table mappings to write, each with its section name in the configuration.
+fn table_mappings_to_write(
+    proposal: &Proposal,
+) -> impl Iterator<Item = (&'static str, &ProposedTableMapping)> {
     let payments = proposal
         .payments
         .as_ref()
         .map(|relation| ("payments", relation));
     // Only the user can confirm that an order id serves as the idempotency key.
-    let sure =
-        |records: &&Relation| !proposal.key_is_on_payment() || records.certainty == Certainty::Sure;
+    let sure = |records: &&ProposedTableMapping| {
+        !proposal.is_key_on_payment_row() || records.certainty == Certainty::Sure
+    };
     let records = proposal
         .records
         .as_ref()
@@ -274,7 +297,7 @@ fn relations(proposal: &Proposal) -> impl Iterator<Item = (&'static str, &Relati
 
 /// Returns a section, and creates it if necessary. A new one gets a heading only if it has
 /// settings.
-fn section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mut Table, String> {
+fn get_or_create_section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mut Table, String> {
     let mut empty = Table::new();
     empty.set_implicit(true);
     let item = parent.entry(name).or_insert(Item::Table(empty));
@@ -282,22 +305,30 @@ fn section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mut Table, Strin
         .ok_or_else(|| format!("`{name}` must be a section of its own: [{name}]"))
 }
 
-fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<String>) {
+fn table_mapping_to_toml(
+    name: &str,
+    relation: &ProposedTableMapping,
+    proposal: &Proposal,
+) -> (Table, Vec<String>) {
     let mut table = Table::new();
     let mut unsure = Vec::new();
     if relation.certainty == Certainty::Unsure {
         unsure.push(format!("{name}.from"));
     }
-    let on_payment = name == "idempotency_keys" && proposal.key_is_on_payment();
+    let on_payment = name == "idempotency_keys" && proposal.is_key_on_payment_row();
     table.insert(
         "from",
-        value(if on_payment { SAME_ROW } else { &relation.from }),
+        value(if on_payment {
+            PAYMENTS_TABLE_MARKER
+        } else {
+            &relation.from
+        }),
     );
     // A key on the payment row uses the payment's own states and times.
     let written_here = |role: &&str| !on_payment || ["key", "scope"].contains(role);
     let roles = name
         .parse::<mapping::Relation>()
-        .map_or(&[][..], mapping::Relation::roles)
+        .map_or(&[][..], mapping::Relation::column_roles)
         .iter()
         .map(|(role, ..)| *role);
     for entry in roles
@@ -307,37 +338,37 @@ fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<St
         if entry.certainty == Certainty::Unsure {
             unsure.push(format!("{name}.{}", entry.role));
         }
-        let mut text = written(entry.role, &entry.source);
+        let mut text = field_mapping_to_toml(entry.role, &entry.source);
         if let ("record", Some(parts), Some(key)) = (
             entry.role,
             text.as_inline_table_mut(),
-            relation.get(crate::KEY_EXPRESSION),
+            relation.get(crate::IDEMPOTENCY_KEY_SQL_FIELD),
         ) {
-            parts.insert("key", written(key.role, &key.source));
+            parts.insert("key", field_mapping_to_toml(key.role, &key.source));
         }
         table.insert(entry.role, Item::Value(text));
     }
     (table, unsure)
 }
 
-fn written(role: &str, source: &Source) -> Value {
+fn field_mapping_to_toml(role: &str, source: &ColumnRoleSource) -> Value {
     let named = |name: &str, text: &str| {
         let mut table = InlineTable::new();
         table.insert(name, text.into());
         Value::InlineTable(table)
     };
     match source {
-        Source::One(text) => text.into(),
+        ColumnRoleSource::One(text) => text.into(),
         // A list of columns is compared as joined text, which no index has.
-        Source::Many(columns) if let ("scope", [column]) = (role, columns.as_slice()) => {
+        ColumnRoleSource::Many(columns) if let ("scope", [column]) = (role, columns.as_slice()) => {
             column.into()
         }
-        Source::Many(texts) => Value::Array(texts.iter().collect::<Array>()),
-        Source::Value(text) => named("value", text),
-        Source::Where(condition) => named("where", condition),
-        Source::Sql(expression) => named("sql", expression),
-        Source::Template(template) => named("template", template),
-        Source::Parts(parts) => {
+        ColumnRoleSource::Many(texts) => Value::Array(texts.iter().collect::<Array>()),
+        ColumnRoleSource::Value(text) => named("value", text),
+        ColumnRoleSource::Where(condition) => named("where", condition),
+        ColumnRoleSource::Sql(expression) => named("sql", expression),
+        ColumnRoleSource::Template(template) => named("template", template),
+        ColumnRoleSource::Parts(parts) => {
             let part = |words: &Vec<String>| match words.as_slice() {
                 [column] if role == "record" => Value::from(column),
                 _ => Value::Array(words.iter().collect()),
@@ -353,7 +384,7 @@ fn written(role: &str, source: &Source) -> Value {
 }
 
 /// Returns the name for a new mapping: the database's name, made valid for a TOML heading.
-pub fn schema_name(database: &str) -> String {
+pub fn schema_name_for_database(database: &str) -> String {
     let plain = |c: char| {
         if c.is_ascii_alphanumeric() || c == '_' {
             c.to_ascii_lowercase()
@@ -367,12 +398,12 @@ pub fn schema_name(database: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Entry;
+    use crate::ProposedFieldMapping;
 
     fn proposal() -> Proposal {
-        let entry = |role, text: &str, certainty| Entry {
+        let entry = |role, text: &str, certainty| ProposedFieldMapping {
             role,
-            source: Source::One(text.to_owned()),
+            source: ColumnRoleSource::One(text.to_owned()),
             certainty,
         };
         let entries = vec![
@@ -381,7 +412,7 @@ mod tests {
             entry("provider_ref", "ref", Certainty::Unsure),
         ];
         let from = "public.\"Payment\"".to_owned();
-        let payments = Relation {
+        let payments = ProposedTableMapping {
             from,
             rows: 1.0,
             certainty: Certainty::Sure,
@@ -395,15 +426,15 @@ mod tests {
     }
 
     fn add_proposal(text: &str) -> Result<String, String> {
-        let addition = Addition {
+        let addition = ConfigAddition {
             schema: "shop",
             mapping: &proposal(),
-            finish: FinishText::default(),
+            finish: ResumeConfigText::default(),
             reference: None,
             links: None,
             provider_comment: None,
         };
-        add(text, &addition).map(|merged| merged.text)
+        merge_into_config(text, &addition).map(|merged| merged.text)
     }
 
     #[test]

@@ -1,65 +1,73 @@
 //! Proposes the zone of timestamps that have none, from the server's zone and the newest rows.
 
-use super::catalogue::{Kind, Table};
+use super::catalogue::{ColumnTypeKind, Table};
 use super::evidence::Certainty::{self, Sure, Unsure};
-use super::proposal::Relation;
-use super::sample::{part, statement};
-use mapping::Source;
-use mapping::zone::{ZoneFacts, ZoneVerdict};
+use super::proposal::ProposedTableMapping;
+use super::sample::{large_table_limit_clause, sampling_statement};
+use mapping::ColumnRoleSource;
+use mapping::zone::{TableTimeZoneOffsets, TimeZoneCheckResult};
 use monitor::store_error::StoreError;
-use store::reading::Reading;
+use store::reading::ReadOnlyConnection;
 
-/// Sets `time_zone`, unless the relation's times have a zone, or both the server and the rows are in UTC.
-pub(super) async fn put_zone(
+/// Proposes a `time_zone` for a table, unless its timestamps have a zone, or both the server and the rows are in UTC.
+pub(super) async fn propose_time_zone(
     table: &Table,
-    relation: &mut Relation,
-    reading: &mut Reading,
+    relation: &mut ProposedTableMapping,
+    reading: &mut ReadOnlyConnection,
 ) -> Result<(), StoreError> {
     let created = relation
         .column("created_at")
         .and_then(|name| table.column(name));
-    let Some(created) = created.filter(|column| column.kind() == Kind::LocalTime) else {
+    let Some(created) = created.filter(|column| column.kind() == ColumnTypeKind::LocalTime) else {
         return Ok(());
     };
     let rows = format!(
         "(SELECT {} AS at FROM {}{})",
         created.written,
         table.written,
-        part(table)
+        large_table_limit_clause(table)
     );
-    let query = statement(
+    let query = sampling_statement(
         "the time zone",
-        mapping::zone::query_in_utc(&table.written, &rows),
+        mapping::zone::offsets_assuming_utc_sql(&table.written, &rows),
         0,
     );
-    let document = reading.ask::<serde_json::Value>(&query, &[]).await?.pop();
+    let document = reading
+        .run_query::<serde_json::Value>(&query, &[])
+        .await?
+        .pop();
     let facts = document.and_then(|document| serde_json::from_value(document).ok());
-    if let Some((zone, certainty)) = facts.and_then(choose) {
-        relation.set("time_zone", Source::One(zone), certainty);
+    if let Some((zone, certainty)) = facts.and_then(choose_time_zone) {
+        relation.set("time_zone", ColumnRoleSource::One(zone), certainty);
     }
     Ok(())
 }
 
-/// Where the rows leave it open, this takes the more westerly zone, in which a lease ends later.
-fn choose(facts: ZoneFacts) -> Option<(String, Certainty)> {
+/// Chooses the zone of timestamps that have none. Where the rows leave it open, this takes the more westerly zone, in
+/// which a lease ends later.
+fn choose_time_zone(facts: TableTimeZoneOffsets) -> Option<(String, Certainty)> {
     let utc = "UTC".to_owned();
-    let in_servers = ZoneFacts {
+    let in_servers = TableTimeZoneOffsets {
         own_offset: facts.server_offset,
         ..facts.clone()
     };
-    match facts.verdict() {
-        ZoneVerdict::Contradicted if in_servers.verdict() == ZoneVerdict::Fits => {
+    match facts.check_assumed_time_zone() {
+        TimeZoneCheckResult::Contradicted
+            if in_servers.check_assumed_time_zone() == TimeZoneCheckResult::Fits =>
+        {
             Some((facts.server_zone, Unsure))
         }
-        ZoneVerdict::Contradicted => {
+        TimeZoneCheckResult::Contradicted => {
             let hours = facts.newest_ahead?.saturating_add(3_599) / 3_600;
             // POSIX counts westwards.
             Some((format!("Etc/GMT-{hours}"), Unsure))
         }
-        ZoneVerdict::Fits => (facts.server_offset != 0).then_some((utc, Sure)),
-        ZoneVerdict::LooksLikeServers => Some((facts.server_zone, Sure)),
-        ZoneVerdict::MayBeServers if facts.server_offset < 0 => Some((facts.server_zone, Unsure)),
-        ZoneVerdict::MayBeServers => Some((utc, Unsure)),
+        TimeZoneCheckResult::Fits => (facts.server_offset != 0).then_some((utc, Sure)),
+        TimeZoneCheckResult::LooksLikeServers => Some((facts.server_zone, Sure)),
+        TimeZoneCheckResult::MayBeServers if facts.server_offset < 0 => {
+            Some((facts.server_zone, Unsure))
+        }
+        TimeZoneCheckResult::MayBeServers => Some((utc, Unsure)),
     }
 }
 
@@ -79,14 +87,14 @@ mod tests {
             (2, HOUR, Some(("server", Unsure))),
             (2, -HOUR, Some(("UTC", Unsure))),
         ] {
-            let facts = ZoneFacts {
+            let facts = TableTimeZoneOffsets {
                 server_zone: "server".to_owned(),
                 server_offset: server * HOUR,
                 own_offset: 0,
                 newest_ahead: Some(newest),
             };
             let expected = expected.map(|(zone, certainty)| (zone.to_owned(), certainty));
-            assert_eq!(choose(facts), expected, "{server} {newest}");
+            assert_eq!(choose_time_zone(facts), expected, "{server} {newest}");
         }
     }
 }

@@ -3,19 +3,19 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use payments::calibration::CalibrationReport;
+use payments::calibration::ProviderCalibrationReport;
 use payments::ids::ProviderName;
-use payments::live::{ChargeEvidence, ReconciliationState, Scope};
+use payments::live::{LiveReconciliationSettings, ProviderChargeCache, ReconciliationState};
 use payments::policy::Policy;
 use payments::time::Instant;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
 use crate::clock;
-use crate::live::{Databases, Persistence, Storage};
+use crate::live::{Databases, ReconciliationPersistence, ReconciliationStorage};
 
 /// The settings and connections that an [`Account`] needs.
-pub struct Setup {
+pub struct ProviderAccountSetup {
     pub provider: Arc<HttpProvider>,
     pub other_providers: Vec<ProviderName>,
     pub policy: Policy,
@@ -23,11 +23,11 @@ pub struct Setup {
     pub databases: Vec<(String, Arc<PgStore>)>,
     /// The databases that use the provider too, and were not selected.
     pub unselected_databases: Vec<String>,
-    pub persistence: Persistence,
+    pub persistence: ReconciliationPersistence,
 }
 
-impl Setup {
-    /// Returns the setup of a provider that serves one database, and whose evidence is not saved.
+impl ProviderAccountSetup {
+    /// Returns the setup of a provider that serves one database, and whose charge evidence is kept only in memory.
     pub fn in_memory(provider: Arc<HttpProvider>, name: &str, store: Arc<PgStore>) -> Self {
         Self {
             provider,
@@ -35,51 +35,51 @@ impl Setup {
             policy: store.policy().clone(),
             databases: vec![(name.to_owned(), store)],
             unselected_databases: Vec::new(),
-            persistence: Persistence::Memory,
+            persistence: ReconciliationPersistence::Memory,
         }
     }
 }
 
-struct Shared {
+struct SharedAccountState {
     state: ReconciliationState,
-    /// What look-ups have learned since live reconciliation took its copy of the state.
-    added: Option<ChargeEvidence>,
+    /// The charge evidence that provider look-ups have added since live reconciliation took its copy of the state.
+    added: Option<ProviderChargeCache>,
     is_loaded: bool,
 }
 
 pub struct Account {
     provider: Arc<HttpProvider>,
-    pub(crate) scope: Scope,
+    pub(crate) scope: LiveReconciliationSettings,
     databases: Vec<(String, Arc<PgStore>)>,
     pub(crate) unselected_databases: Vec<String>,
-    storage: Storage,
-    shared: Mutex<Shared>,
+    storage: ReconciliationStorage,
+    shared: Mutex<SharedAccountState>,
 }
 
 impl Account {
-    pub fn new(setup: Setup) -> Arc<Self> {
+    pub fn new(setup: ProviderAccountSetup) -> Arc<Self> {
         let policy = setup.policy;
-        let settings = guard::plan::hash_of(&[
-            &setup.provider.settings_identity(),
-            &policy.compare_filter.identity(),
+        let settings = guard::plan::hash_plan_parts(&[
+            &setup.provider.canonical_settings_text(),
+            &policy.compare_filter.fingerprint_text(),
             &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
         ]);
-        let scope = Scope {
+        let scope = LiveReconciliationSettings {
             provider: setup.provider.name().clone(),
             others: setup.other_providers,
             back: policy.compare_back,
             every: policy.compare_every,
             filter: policy.compare_filter,
             settings: settings.to_string(),
-            capabilities: setup.provider.capabilities(),
+            capabilities: setup.provider.listing_capabilities(),
         };
         let databases = Databases::new(setup.databases.clone());
         Arc::new(Self {
-            storage: Storage::new(setup.persistence, &setup.provider, &databases),
+            storage: ReconciliationStorage::new(setup.persistence, &setup.provider, &databases),
             provider: setup.provider,
             databases: setup.databases,
             unselected_databases: setup.unselected_databases,
-            shared: Mutex::new(Shared {
+            shared: Mutex::new(SharedAccountState {
                 state: ReconciliationState::new(&scope),
                 added: None,
                 is_loaded: false,
@@ -101,94 +101,105 @@ impl Account {
     }
 
     /// Returns the position of a database among those that share the provider.
-    pub(crate) fn position_of(&self, store: &PgStore) -> usize {
+    pub(crate) fn database_position(&self, store: &PgStore) -> usize {
         let mut stores = self.databases.iter();
         let position = stores.position(|(_, one)| std::ptr::eq(Arc::as_ptr(one), store));
         position.unwrap_or_default()
     }
 
-    fn shared(&self) -> MutexGuard<'_, Shared> {
+    fn lock_shared_state(&self) -> MutexGuard<'_, SharedAccountState> {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Continues from the saved state, if another process has saved a newer one.
-    pub(crate) async fn load(&self, databases: &mut Databases, now: Instant) {
+    /// Loads the saved reconciliation state, if another process has saved a newer one.
+    pub(crate) async fn load_saved_state(&self, databases: &mut Databases, now: Instant) {
         let copies = self.storage.load(databases).await;
-        let mut shared = self.shared();
+        let mut shared = self.lock_shared_state();
         for stored in copies {
-            shared.state.adopt(stored, &self.scope, now);
+            shared.state.restore_from_stored(stored, &self.scope, now);
         }
         shared.is_loaded = true;
     }
 
-    pub(crate) async fn load_once(&self) {
-        if !self.shared().is_loaded {
-            self.load(&mut self.databases(), clock::now().0).await;
+    pub(crate) async fn ensure_state_loaded(&self) {
+        if !self.lock_shared_state().is_loaded {
+            self.load_saved_state(&mut self.databases(), clock::now().0)
+                .await;
         }
     }
 
-    /// Gives the provider the saved calibration, unless it has made its own.
-    pub(crate) fn reuse_calibration(&self) {
-        let saved = self.shared().state.calibration().cloned();
-        if let Some(report) = saved.filter(|one| self.provider.calibration(&one.database).is_none())
+    /// Gives the provider client the saved calibration (the test that its API key finds our paid payments), unless it
+    /// has made its own.
+    pub(crate) fn reuse_saved_calibration(&self) {
+        let saved = self.lock_shared_state().state.calibration().cloned();
+        if let Some(report) =
+            saved.filter(|one| self.provider.current_calibration(&one.database).is_none())
         {
-            self.provider.adopt_calibration(report);
+            self.provider.apply_calibration(report);
         }
     }
 
-    /// Returns the state as it holds under a look-up's calibration.
-    pub(crate) fn state_under(&self, report: &CalibrationReport) -> ReconciliationState {
-        let state = &mut self.shared().state;
+    /// Returns a copy of the reconciliation state, after storing a provider look-up's API key calibration in it unless
+    /// it has that of another database.
+    pub(crate) fn state_with_calibration(
+        &self,
+        report: &ProviderCalibrationReport,
+    ) -> ReconciliationState {
+        let state = &mut self.lock_shared_state().state;
         // Databases that share a provider would otherwise replace each other's calibration.
         if state
             .calibration()
             .is_none_or(|known| known.database == report.database)
         {
-            state.take_calibration(report.clone());
+            state.store_calibration(report.clone());
         }
         state.clone()
     }
 
-    /// Returns a copy of the state for live reconciliation, which hands it back to [`Self::publish`].
-    pub(crate) fn state_for_update(&self) -> ReconciliationState {
-        let mut shared = self.shared();
+    /// Returns a copy of the state for live reconciliation, which hands it back to [`Self::publish_reconciled_state`].
+    pub(crate) fn copy_state_for_reconciliation(&self) -> ReconciliationState {
+        let mut shared = self.lock_shared_state();
         shared.added = None;
         shared.state.clone()
     }
 
-    /// Takes the state of live reconciliation, and keeps what look-ups have added meanwhile.
-    pub(crate) fn publish(&self, state: &ReconciliationState) {
+    /// Replaces the shared state with that of live reconciliation, and keeps the charges that provider look-ups have
+    /// added meanwhile.
+    pub(crate) fn publish_reconciled_state(&self, state: &ReconciliationState) {
         let mut state = state.clone();
-        let mut shared = self.shared();
+        let mut shared = self.lock_shared_state();
         if let Some(added) = &shared.added {
-            state.add_evidence(added, &self.scope, clock::now().0);
+            state.merge_charges_from_lookup(added, &self.scope, clock::now().0);
         }
         shared.state = state;
     }
 
-    /// Adds what a look-up has learned, and saves it if that spares later ones some requests.
-    pub(crate) async fn add(&self, learned: &ChargeEvidence) {
+    /// Adds the charge evidence that a provider look-up has collected, and saves it if that spares later look-ups some
+    /// requests.
+    pub(crate) async fn add_look_up_evidence(&self, learned: &ProviderChargeCache) {
         let now = clock::now().0;
         let is_worth_saving = {
-            let Shared { state, added, .. } = &mut *self.shared();
-            let is_worth_saving = state.evidence().would_learn_from(learned);
-            state.add_evidence(learned, &self.scope, now);
+            let SharedAccountState { state, added, .. } = &mut *self.lock_shared_state();
+            let is_worth_saving = state
+                .cached_provider_charges()
+                .is_update_worth_saving(learned);
+            state.merge_charges_from_lookup(learned, &self.scope, now);
             let added = added.get_or_insert_default();
-            added.add_settled(learned, self.scope.capabilities.list, now);
+            added.merge_stable_periods(learned, self.scope.capabilities.list, now);
             is_worth_saving
         };
         if is_worth_saving {
-            self.save(&self.databases()).await;
+            self.save_state(&self.databases()).await;
         }
     }
 
-    pub(crate) async fn save(&self, databases: &Databases) {
-        let state = self.shared().state.clone();
+    pub(crate) async fn save_state(&self, databases: &Databases) {
+        let state = self.lock_shared_state().state.clone();
         self.storage.save(databases, &state).await;
     }
 
-    /// Returns a warning, without a full stop, if the state could not be saved last time.
-    pub(crate) fn warning(&self) -> Option<String> {
-        self.storage.warning()
+    /// Returns a warning, without a full stop, if the reconciliation state could not be saved last time.
+    pub(crate) fn save_failure_warning(&self) -> Option<String> {
+        self.storage.save_failure_warning()
     }
 }

@@ -5,19 +5,22 @@
 //! each charge is. The result records whether every charge of the order would have been seen.
 
 use monitor::store_error::StoreError;
-use payments::calibration::{Calibration, CalibrationReport};
-use payments::evidence::{Evidence, LookupOutcome, OrderLife, OrderSearch};
+use payments::calibration::{Calibration, ProviderCalibrationReport};
+use payments::evidence::{Evidence, LookupOutcome, OrderChargeSearchCoverage, OrderTimeSpan};
 use payments::ids::ProviderRef;
 use payments::links::Links;
-use payments::live::{ChargeEvidence, Claim, Inquiry, ReconciliationState, SearchResult};
+use payments::live::{
+    CandidateMatchStrength, LookupSubject, OrderSearchResult, ProviderChargeCache,
+    ReconciliationState,
+};
 use payments::query::Query;
 use payments::time::Instant;
-use provider::{AttemptPeriod, HttpProvider};
-use store::attribution::SentQuery;
+use provider::{AttemptPeriodListing, HttpProvider};
+use store::attribution::ProviderQueryWithSentIds;
 use store::postgres::PgStore;
 
 use super::account::Account;
-use super::calibration::calibrate;
+use super::calibration::calibrate_provider;
 use super::clock;
 
 mod attribution;
@@ -25,103 +28,110 @@ mod from_lists;
 mod open_charges;
 mod order_search;
 
-/// What a look-up may rest on. Any operator can overwrite saved evidence.
+/// Selects whether a provider look-up may rely on saved charge evidence, which any operator can overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Basis {
-    /// For screens, tickets and planning.
+pub enum EvidenceFreshness {
+    /// Saved charge evidence may be used. This is for screens, tickets and planning.
     Saved,
-    /// For a change or an approval. Every charge is read now, and the absence of a charge is proven
-    /// only by what this process has listed.
+    /// For changing a payment or approving a change. Every charge is read from the provider now, and the absence of a
+    /// charge is proven only by what this process has listed.
     Fresh,
-    /// Like `Fresh`, for the steps of a large plan. A paid charge may be read from a list of its
-    /// period, and the time of its payment's attempts is not listed again.
+    /// Like `Fresh`, for a large resume plan. A paid charge may be read from the provider's list of its period, and the
+    /// time of its payment's attempts is not listed again.
     FreshInBulk,
 }
 
 /// A payment that is being looked up.
-struct Subject<'q> {
+struct PaymentBeingLookedUp<'q> {
     own: &'q Query,
-    /// The query in the values that the provider was sent.
+    /// The same query, with the ids in the form in which they were sent to the provider.
     sent: Query,
-    life: OrderLife,
+    life: OrderTimeSpan,
 }
 
-/// The result of one payment's look-up so far.
-struct Found<'q> {
-    subject: Subject<'q>,
+/// The result so far of looking up one payment at the provider.
+struct PartialLookUpResult<'q> {
+    subject: PaymentBeingLookedUp<'q>,
     evidence: Evidence,
-    search: Option<SearchResult>,
+    search: Option<OrderSearchResult>,
     unconfirmed: Vec<ProviderRef>,
-    order_search: Option<OrderSearch>,
+    order_search: Option<OrderChargeSearchCoverage>,
 }
 
-/// One look-up of several payments.
-struct LookUp<'a> {
+/// One provider look-up of several payments.
+struct BatchLookUp<'a> {
     store: &'a PgStore,
     account: &'a Account,
-    basis: Basis,
+    basis: EvidenceFreshness,
     calibration: Calibration,
     links: Links,
     asked_at: Instant,
     state: ReconciliationState,
-    /// The account's evidence, with what this look-up has learned.
-    known: ChargeEvidence,
-    learned: ChargeEvidence,
-    /// The reason why periods could not be listed.
+    /// The provider account's charge evidence, including what this look-up has found.
+    known: ProviderChargeCache,
+    learned: ProviderChargeCache,
+    /// The reason why the provider's charges could not be listed for some periods.
     list_failure: Option<String>,
 }
 
 /// Looks up several payments at the provider, and returns one result for each, in the same order. A
 /// list of charges that covers several payments is fetched only once.
-pub async fn ask_provider(
+pub async fn ask_provider_about_payments(
     store: &PgStore,
     account: &Account,
     queries: &[Query],
-    basis: Basis,
+    basis: EvidenceFreshness,
 ) -> Vec<Evidence> {
     if queries.is_empty() {
         return Vec::new();
     }
     let provider = account.provider();
-    account.load_once().await;
-    if basis == Basis::Saved {
-        account.reuse_calibration();
+    account.ensure_state_loaded().await;
+    if basis == EvidenceFreshness::Saved {
+        account.reuse_saved_calibration();
     }
-    let report = calibrate(store, provider).await;
-    let mut look_up = LookUp::new(store, account, basis, &report);
-    let sent = match store.as_sent_with_lives(queries, &look_up.links).await {
+    let report = calibrate_provider(store, provider).await;
+    let mut look_up = BatchLookUp::new(store, account, basis, &report);
+    let sent = match store
+        .translate_ids_with_order_times(queries, &look_up.links)
+        .await
+    {
         Ok(sent) => sent,
         Err(error) => {
-            let failed = |query| not_asked(provider, query, &error);
+            let failed = |query| result_for_unsent_look_up(provider, query, &error);
             return queries.iter().map(failed).collect();
         }
     };
-    let subjects = queries.iter().zip(sent).map(Subject::new).collect();
-    let mut all = Box::pin(look_up.find(subjects)).await;
+    let subjects = queries
+        .iter()
+        .zip(sent)
+        .map(PaymentBeingLookedUp::new)
+        .collect();
+    let mut all = Box::pin(look_up.find_each_payments_charges(subjects)).await;
     if !matches!(look_up.calibration, Calibration::Failed { .. }) {
-        Box::pin(look_up.search_orders(&mut all)).await;
+        Box::pin(look_up.search_order_charges(&mut all)).await;
     }
-    Box::pin(look_up.add_open_charges(&mut all)).await;
-    look_up.attribute(&mut all).await;
-    if look_up.learned != ChargeEvidence::default() {
-        account.add(&look_up.learned).await;
+    Box::pin(look_up.add_unmatched_charges(&mut all)).await;
+    look_up.attribute_charges_to_payments(&mut all).await;
+    if look_up.learned != ProviderChargeCache::default() {
+        account.add_look_up_evidence(&look_up.learned).await;
     }
-    let finish = |mut found: Found<'_>| {
+    let finish = |mut found: PartialLookUpResult<'_>| {
         if let Some(search) = found.order_search {
             found.evidence = found.evidence.with_order_search(search);
         }
         found
             .evidence
-            .warn_if_stored_id_is_unknown(found.subject.own);
+            .mark_incomplete_if_id_unknown(found.subject.own);
         found.evidence.with_calibration(report.calibration.clone())
     };
     all.into_iter().map(finish).collect()
 }
 
-impl<'q> Subject<'q> {
-    fn new((own, sent): (&'q Query, SentQuery)) -> Self {
+impl<'q> PaymentBeingLookedUp<'q> {
+    fn new((own, sent): (&'q Query, ProviderQueryWithSentIds)) -> Self {
         // Without any time, the order may have been charged at every time.
-        let always = OrderLife {
+        let always = OrderTimeSpan {
             began_at: Instant::UNIX_EPOCH + chrono::TimeDelta::days(1),
             changed_at: Instant::UNIX_EPOCH,
         };
@@ -133,72 +143,86 @@ impl<'q> Subject<'q> {
     }
 }
 
-impl Found<'_> {
-    fn was_answered(&self) -> bool {
+impl PartialLookUpResult<'_> {
+    fn provider_responded(&self) -> bool {
         !matches!(self.evidence.outcome, LookupOutcome::Unreachable { .. })
     }
 }
 
-impl<'a> LookUp<'a> {
+impl<'a> BatchLookUp<'a> {
     fn new(
         store: &'a PgStore,
         account: &'a Account,
-        basis: Basis,
-        report: &CalibrationReport,
+        basis: EvidenceFreshness,
+        report: &ProviderCalibrationReport,
     ) -> Self {
-        let state = account.state_under(report);
+        let state = account.state_with_calibration(report);
         Self {
             store,
             account,
             basis,
             calibration: report.calibration.clone(),
-            links: account.provider().links(),
+            links: account.provider().merchant_id_field_mappings(),
             asked_at: clock::now().0,
-            known: state.evidence().clone(),
+            known: state.cached_provider_charges().clone(),
             state,
-            learned: ChargeEvidence::default(),
+            learned: ProviderChargeCache::default(),
             list_failure: None,
         }
     }
 
-    fn inquiry<'q>(&'q self, subject: &'q Subject<'q>) -> Inquiry<'q> {
-        Inquiry {
+    fn candidate_charge_query<'q>(
+        &'q self,
+        subject: &'q PaymentBeingLookedUp<'q>,
+    ) -> LookupSubject<'q> {
+        LookupSubject {
             own: subject.own,
             sent: &subject.sent,
             life: subject.life,
-            database: self.account.position_of(self.store),
+            database: self.account.database_position(self.store),
             links: &self.links,
             has_unseen_databases: !self.account.unselected_databases.is_empty(),
         }
     }
 
-    /// In a busy shop, the time of a payment's attempts is hundreds of pages. They are not listed
-    /// again once the evidence has the payment's charge.
-    fn attempt_period(&self, subject: &Subject<'_>) -> AttemptPeriod {
+    /// Decides whether to list the charges from the time of a payment's attempts. In a busy shop that is hundreds of
+    /// pages, so they are not listed again once the evidence has the payment's charge.
+    fn attempt_period_listing(&self, subject: &PaymentBeingLookedUp<'_>) -> AttemptPeriodListing {
         let has_charge = || {
-            let mut candidates = self.known.candidates(&self.inquiry(subject)).into_iter();
-            candidates.any(|one| one.claim == Claim::Named && one.charge.class.moved_money())
+            let mut candidates = self
+                .known
+                .candidate_charges(&self.candidate_charge_query(subject))
+                .into_iter();
+            candidates.any(|one| {
+                one.claim == CandidateMatchStrength::Named
+                    && one.charge.class.has_ever_moved_money()
+            })
         };
-        if (self.state.is_busy() || self.basis == Basis::FreshInBulk) && has_charge() {
-            AttemptPeriod::Skip
+        if (self.state.is_high_volume_shop() || self.basis == EvidenceFreshness::FreshInBulk)
+            && has_charge()
+        {
+            AttemptPeriodListing::Skip
         } else {
-            AttemptPeriod::List
+            AttemptPeriodListing::List
         }
     }
 
-    /// Finds each payment's own charges, in lists that the group shares or one by one.
-    async fn find<'q>(&mut self, subjects: Vec<Subject<'q>>) -> Vec<Found<'q>> {
-        let saved = Box::pin(self.answer_from_lists(&subjects)).await;
+    /// Finds each payment's own charges at the provider, in charge lists that the batch shares or one by one.
+    async fn find_each_payments_charges<'q>(
+        &mut self,
+        subjects: Vec<PaymentBeingLookedUp<'q>>,
+    ) -> Vec<PartialLookUpResult<'q>> {
+        let saved = Box::pin(self.look_up_in_charge_lists(&subjects)).await;
         let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
         for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
             let Some(evidence) = saved else {
-                match self.attempt_period(&subject) {
-                    AttemptPeriod::List => listing.push((position, subject)),
-                    AttemptPeriod::Skip => skipping.push((position, subject)),
+                match self.attempt_period_listing(&subject) {
+                    AttemptPeriodListing::List => listing.push((position, subject)),
+                    AttemptPeriodListing::Skip => skipping.push((position, subject)),
                 }
                 continue;
             };
-            let found = Found {
+            let found = PartialLookUpResult {
                 subject,
                 evidence,
                 search: None,
@@ -208,13 +232,13 @@ impl<'a> LookUp<'a> {
             all.push((position, found));
         }
         for (period, some) in [
-            (AttemptPeriod::List, listing),
-            (AttemptPeriod::Skip, skipping),
+            (AttemptPeriodListing::List, listing),
+            (AttemptPeriodListing::Skip, skipping),
         ] {
             let sent: Vec<Query> = some.iter().map(|(_, one)| one.sent.clone()).collect();
             let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
             for ((position, subject), reply) in some.into_iter().zip(replies) {
-                let found = Found {
+                let found = PartialLookUpResult {
                     subject,
                     evidence: reply.evidence,
                     search: reply.search,
@@ -229,7 +253,11 @@ impl<'a> LookUp<'a> {
     }
 }
 
-fn not_asked(provider: &HttpProvider, query: &Query, error: &StoreError) -> Evidence {
+fn result_for_unsent_look_up(
+    provider: &HttpProvider,
+    query: &Query,
+    error: &StoreError,
+) -> Evidence {
     let why =
         format!("the look-up was not sent, because the payment's ids could not be read: {error}");
     Evidence {

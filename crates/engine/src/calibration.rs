@@ -3,29 +3,35 @@
 //! Only after this check, called calibration, can an empty response count as "not charged".
 
 use super::clock;
-use payments::calibration::{Calibration, CalibrationReport};
+use payments::calibration::{Calibration, ProviderCalibrationReport};
 use payments::environment::EnvironmentKind;
 use payments::evidence::Mode;
 use payments::time::Seconds;
-use provider::{ExpectedMode, HttpProvider};
+use provider::{ExpectedLiveOrTestMode, HttpProvider};
 use store::postgres::PgStore;
 
 /// Returns the result of testing the provider's API key against this database's paid payments. The
 /// test runs first if there is no recent result.
-pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationReport {
+pub async fn calibrate_provider(
+    store: &PgStore,
+    provider: &HttpProvider,
+) -> ProviderCalibrationReport {
     let environment = store.configured_environment();
     let database = environment.map_or("", |environment| environment.name.as_str());
-    if let Some(report) = provider.calibration(database) {
+    if let Some(report) = provider.current_calibration(database) {
         return report;
     }
     let is_production = environment.is_some_and(|one| one.kind == EnvironmentKind::Production);
-    let mode = ExpectedMode {
+    let mode = ExpectedLiveOrTestMode {
         declared: store.policy().mode,
         assumed: is_production.then_some(Mode::Live),
     };
-    match store.paid_samples(provider.name(), Seconds(0)).await {
-        Ok(rows) => Box::pin(provider.calibrate(database, &rows, mode)).await,
-        Err(error) => CalibrationReport {
+    match store
+        .paid_payments_for_calibration(provider.name(), Seconds(0))
+        .await
+    {
+        Ok(rows) => Box::pin(provider.calibrate_on_paid_payments(database, &rows, mode)).await,
+        Err(error) => ProviderCalibrationReport {
             database: database.to_owned(),
             at: clock::now().0,
             calibration: Calibration::Failed {
@@ -37,7 +43,7 @@ pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationR
             mode: None,
             sampled: 0,
             found: 0,
-            links: provider.links(),
+            links: provider.merchant_id_field_mappings(),
             misleading_fields: std::collections::BTreeSet::new(),
             objects: std::collections::BTreeSet::new(),
             locations: std::collections::BTreeSet::new(),

@@ -14,24 +14,25 @@ use super::clock;
 use monitor::snapshot::{ChangeEvent, Snapshot};
 use payments::answer::Answer;
 
-pub const RUN_EVERY: Duration = Duration::from_secs(30);
-pub const TIMEOUT: Duration = Duration::from_secs(10);
-/// The beginning of the remark about a failed run.
-pub const CHANGES_FAILED: &str = "Recent changes may be missing, because the command in [changes]";
-const MOST_BYTES: u32 = 1 << 20;
-pub const MOST_CHANGES: usize = 200;
-const LONGEST_DESCRIPTION: usize = 200;
+pub const CHANGES_COMMAND_INTERVAL: Duration = Duration::from_secs(30);
+pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+/// The beginning of the remark that is shown when the command that lists recent deploys fails.
+pub const CHANGES_COMMAND_FAILED_PREFIX: &str =
+    "Recent changes may be missing, because the command in [changes]";
+const MAX_OUTPUT_BYTES: u32 = 1 << 20;
+pub const MAX_CHANGE_EVENTS: usize = 200;
+const MAX_DESCRIPTION_LENGTH: usize = 200;
 
 /// A failure of the `[changes]` command. Each message is printed after the command's name.
 #[derive(Debug, thiserror::Error)]
-enum ChangesError {
+enum ChangesCommandError {
     #[error("failed: {0}")]
     Io(#[from] io::Error),
     #[error("failed: {0}")]
     Exited(ExitStatus),
     #[error("printed more than 1 MiB. Make the command print only the last day's changes")]
     TooLong,
-    #[error("took more than {} s", TIMEOUT.as_secs())]
+    #[error("took more than {} s", COMMAND_TIMEOUT.as_secs())]
     TimedOut,
     #[error(
         "printed an invalid line (line {0}). Each line must look like \"2026-03-02T09:00:00Z \
@@ -40,16 +41,16 @@ enum ChangesError {
     BadLine(usize),
 }
 
-type LastRun = Option<Result<Vec<ChangeEvent>, ChangesError>>;
+type LastCommandResult = Option<Result<Vec<ChangeEvent>, ChangesCommandError>>;
 
 /// Runs the `[changes]` command every 30 seconds and keeps its latest output. It starts on first
 /// use and stops when dropped.
-pub struct ChangeFeed {
+pub struct DeployChangeFeed {
     command: String,
-    last_run: OnceLock<watch::Receiver<LastRun>>,
+    last_run: OnceLock<watch::Receiver<LastCommandResult>>,
 }
 
-impl ChangeFeed {
+impl DeployChangeFeed {
     pub fn new(command: String) -> Self {
         Self {
             command,
@@ -57,31 +58,37 @@ impl ChangeFeed {
         }
     }
 
-    /// Waits until the first run of the command has ended or timed out.
-    pub async fn wait_for_first(&self) {
+    /// Waits until the first run of the `[changes]` command has ended or timed out.
+    pub async fn wait_for_first_run(&self) {
         // This fails only if the task has panicked. No changes are added then.
-        let _ = self.last_run().clone().wait_for(Option::is_some).await;
+        let _ = self
+            .last_run_receiver()
+            .clone()
+            .wait_for(Option::is_some)
+            .await;
     }
 
     /// Adds the change events from the command's latest run to a snapshot, or a remark if that run
     /// failed.
-    pub fn add_to(&self, snapshot: &mut Snapshot) {
-        match (&*self.last_run().borrow(), &mut snapshot.changes) {
+    pub fn add_changes_to_snapshot(&self, snapshot: &mut Snapshot) {
+        match (&*self.last_run_receiver().borrow(), &mut snapshot.changes) {
             (None, _) | (_, Answer::NotKnown { .. }) => {}
             (Some(Ok(more)), Answer::Known { value, .. }) => value.extend_from_slice(more),
             (Some(Ok(all)), off) => *off = Answer::known(all.clone(), snapshot.db_now),
-            (Some(Err(error)), _) => snapshot.remarks.push(format!("{CHANGES_FAILED} {error}")),
+            (Some(Err(error)), _) => snapshot
+                .remarks
+                .push(format!("{CHANGES_COMMAND_FAILED_PREFIX} {error}")),
         }
     }
 
-    fn last_run(&self) -> &watch::Receiver<LastRun> {
+    fn last_run_receiver(&self) -> &watch::Receiver<LastCommandResult> {
         self.last_run.get_or_init(|| {
             let (sender, receiver) = watch::channel(None);
             let command = self.command.clone();
             tokio::spawn(async move {
                 while !sender.is_closed() {
-                    sender.send_replace(Some(read_changes(&command).await));
-                    clock::pause(RUN_EVERY).await;
+                    sender.send_replace(Some(read_change_events(&command).await));
+                    clock::sleep_for(CHANGES_COMMAND_INTERVAL).await;
                 }
             });
             receiver
@@ -89,12 +96,12 @@ impl ChangeFeed {
     }
 }
 
-async fn read_changes(command: &str) -> Result<Vec<ChangeEvent>, ChangesError> {
-    let output = clock::within(TIMEOUT, run_command(command)).await;
-    parse_changes(&output.ok_or(ChangesError::TimedOut)??)
+async fn read_change_events(command: &str) -> Result<Vec<ChangeEvent>, ChangesCommandError> {
+    let output = clock::with_timeout(COMMAND_TIMEOUT, run_command(command)).await;
+    parse_changes(&output.ok_or(ChangesCommandError::TimedOut)??)
 }
 
-async fn run_command(command: &str) -> Result<String, ChangesError> {
+async fn run_command(command: &str) -> Result<String, ChangesCommandError> {
     let mut child = Command::new("sh")
         .args(["-c", command])
         .stdin(Stdio::null())
@@ -104,34 +111,34 @@ async fn run_command(command: &str) -> Result<String, ChangesError> {
         .spawn()?;
     let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
-        let mut limited = stdout.take(MOST_BYTES.into());
+        let mut limited = stdout.take(MAX_OUTPUT_BYTES.into());
         limited.read_to_end(&mut output).await?;
         if limited.limit() == 0 {
-            return Err(ChangesError::TooLong);
+            return Err(ChangesCommandError::TooLong);
         }
     }
     let status = child.wait().await?;
     if !status.success() {
-        return Err(ChangesError::Exited(status));
+        return Err(ChangesCommandError::Exited(status));
     }
     Ok(String::from_utf8_lossy(&output).into_owned())
 }
 
 /// Parses the command's output as one change event per line, and keeps the newest events.
-fn parse_changes(text: &str) -> Result<Vec<ChangeEvent>, ChangesError> {
+fn parse_changes(text: &str) -> Result<Vec<ChangeEvent>, ChangesCommandError> {
     let mut changes = text
         .lines()
         .zip(1..)
         .filter(|(line, _)| !line.trim().is_empty())
-        .map(|(line, number)| parse_line(line).ok_or(ChangesError::BadLine(number)))
+        .map(|(line, number)| parse_change_line(line).ok_or(ChangesCommandError::BadLine(number)))
         .collect::<Result<Vec<_>, _>>()?;
     changes.sort_by_key(|change| std::cmp::Reverse(change.at));
-    changes.truncate(MOST_CHANGES);
+    changes.truncate(MAX_CHANGE_EVENTS);
     Ok(changes)
 }
 
 /// Parses a time, a one-word kind and a description, separated by white space.
-fn parse_line(line: &str) -> Option<ChangeEvent> {
+fn parse_change_line(line: &str) -> Option<ChangeEvent> {
     let (at, rest) = line.trim().split_once(char::is_whitespace)?;
     let (kind, description) = rest.trim().split_once(char::is_whitespace)?;
     Some(ChangeEvent {
@@ -140,7 +147,7 @@ fn parse_line(line: &str) -> Option<ChangeEvent> {
         what: description
             .trim()
             .chars()
-            .take(LONGEST_DESCRIPTION)
+            .take(MAX_DESCRIPTION_LENGTH)
             .collect(),
         who: None,
     })

@@ -14,12 +14,12 @@ pub fn now() -> Now {
 }
 
 /// Sleeps for the given duration.
-pub async fn pause(length: Duration) {
+pub async fn sleep_for(length: Duration) {
     tokio::time::sleep(length).await;
 }
 
 /// Awaits a future, and returns `None` if it takes longer than the given duration.
-pub async fn within<T>(length: Duration, work: impl Future<Output = T>) -> Option<T> {
+pub async fn with_timeout<T>(length: Duration, work: impl Future<Output = T>) -> Option<T> {
     tokio::time::timeout(length, work).await.ok()
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::calibration::calibrate;
+use super::calibration::calibrate_provider;
 use super::clock;
 use crate::account::Account;
 use monitor::store_error::StoreError;
@@ -12,7 +12,7 @@ use payments::evidence::Observed;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::time::Instant;
 use store::postgres::PgStore;
-use triage::candidates::Candidate;
+use triage::candidates::PaymentSearchMatch;
 use triage::search_term::SearchTerm;
 
 /// A charge that was found at a provider, and the database rows that match its other ids or its
@@ -22,10 +22,10 @@ pub struct FoundCharge {
     pub charge: Observed,
     pub asked_at: Instant,
     pub calibration: Calibration,
-    pub candidates: Vec<Candidate>,
+    pub candidates: Vec<PaymentSearchMatch>,
 }
 
-/// The reason why the search for a charge could not be completed.
+/// The reason why the search for a charge id at the providers could not be completed.
 #[derive(Debug, thiserror::Error)]
 pub enum FindChargeError {
     #[error(transparent)]
@@ -48,16 +48,18 @@ pub async fn find_charge(
     for account in providers {
         let provider = account.provider();
         // The calibration learns which fields of a charge name our orders.
-        let calibration = calibrate(store, provider).await.calibration;
+        let calibration = calibrate_provider(store, provider).await.calibration;
         let asked_at = clock::now().0;
-        match provider.inspect(id, None).await {
+        match provider.inspect_charge(id, None).await {
             Ok(Some(inspected)) => {
                 let mut charge = inspected.charge;
                 let charges = std::slice::from_mut(&mut charge);
-                store.attribute(charges, &provider.links()).await?;
+                store
+                    .attribute_charges_to_rows(charges, &provider.merchant_id_field_mappings())
+                    .await?;
                 return Ok(Some(FoundCharge {
                     provider: provider.name().clone(),
-                    candidates: candidates(store, &charge).await?,
+                    candidates: find_rows_for_charge(store, &charge).await?,
                     charge,
                     asked_at,
                     calibration,
@@ -78,7 +80,10 @@ pub async fn find_charge(
 
 /// Finds the database rows for a charge. It tries the charge's ids, then its payment id, order id
 /// and idempotency key, and stops at the first search that matches.
-async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>, StoreError> {
+async fn find_rows_for_charge(
+    store: &PgStore,
+    charge: &Observed,
+) -> Result<Vec<PaymentSearchMatch>, StoreError> {
     let ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
     let searches = ids
         .map(|id| (id.as_str(), "provider ref"))
@@ -86,7 +91,9 @@ async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>
         .chain(charge.order.iter().map(|id| (id.as_str(), "order")))
         .chain(charge.provider_key.iter().map(|key| (key.as_str(), "key")));
     for (id, role) in searches.filter(|(id, _)| !id.trim().is_empty()) {
-        let mut found = store.find(&SearchTerm::Id(id.to_owned())).await?;
+        let mut found = store
+            .search_payments(&SearchTerm::Id(id.to_owned()))
+            .await?;
         // A row number can match in several roles, and an order's id can equal another order's code.
         found.retain(|one| one.why == role && (role != "order" || one.order == charge.order));
         if !found.is_empty() {
@@ -100,12 +107,12 @@ async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>
 /// no row stores.
 ///
 /// The Ticket screen can only open rows, so a charge without a row is described in the error.
-pub async fn find_for_ticket(
+pub async fn search_database_then_providers(
     store: &PgStore,
     providers: &[Arc<Account>],
     term: &SearchTerm,
-) -> Result<Vec<Candidate>, StoreError> {
-    let found = store.find(term).await?;
+) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+    let found = store.search_payments(term).await?;
     let Some(id) = term.provider_id().filter(|_| found.is_empty()) else {
         return Ok(found);
     };

@@ -12,18 +12,18 @@ use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 
 use super::clock;
-use guard::plan::PendingCommand;
-use payments::application::CommandEnd;
-use payments::mask::Masks;
+use guard::plan::PendingExternalCommand;
+use payments::application::FinishCommandOutcome;
+use payments::mask::SensitiveDataMasker;
 
 /// The prefix of the environment variables that hold unstuck's own credentials. They are not passed
 /// to the command.
-const OWN_VARIABLES: &str = "UNSTUCK_";
+const PRIVATE_ENV_PREFIX: &str = "UNSTUCK_";
 
 /// The number of bytes read from the end of the command's output to find its last line.
-const TAIL: u64 = 4096;
+const OUTPUT_TAIL_BYTES: u64 = 4096;
 
-const LONGEST_LINE: usize = 200;
+const MAX_LINE_LENGTH: usize = 200;
 
 /// The process group of a running command. It is killed when this is dropped, so that the command
 /// does not outlive its time limit when the console quits.
@@ -38,50 +38,53 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// Runs the command, and kills it if it exceeds its timeout or `interrupted` ends first.
-pub async fn run_process(
-    command: &PendingCommand,
+/// Runs the command configured in `[finish]`, and kills it if it exceeds its timeout or `interrupted` ends first.
+pub async fn run_command_with_timeout(
+    command: &PendingExternalCommand,
     interrupted: impl Future<Output = ()>,
-) -> CommandEnd {
-    let limit = command.line().timeout;
-    let (mut child, output) = match spawn(command) {
+) -> FinishCommandOutcome {
+    let limit = command.command_line().timeout;
+    let (mut child, output) = match spawn_resume_command(command) {
         Ok(started) => started,
-        Err(why) => return CommandEnd::NotStarted(why.to_string()),
+        Err(why) => return FinishCommandOutcome::NotStarted(why.to_string()),
     };
     let id = child.id().and_then(|id| i32::try_from(id).ok());
     let mut group = ProcessGroup(id.map(Pid::from_raw));
     let ended = tokio::select! {
-        ended = clock::within(Duration::from_secs(limit.0), child.wait()) => ended,
-        () = interrupted => return CommandEnd::Interrupted,
+        ended = clock::with_timeout(Duration::from_secs(limit.0), child.wait()) => ended,
+        () = interrupted => return FinishCommandOutcome::Interrupted,
     };
     let Some(Ok(status)) = ended else {
-        return CommandEnd::TimedOut(limit);
+        return FinishCommandOutcome::TimedOut(limit);
     };
     // A command that has ended may leave work to a background process.
     group.0.take();
     if status.success() {
-        return CommandEnd::Succeeded;
+        return FinishCommandOutcome::Succeeded;
     }
-    CommandEnd::Failed {
-        status: describe(status),
-        last_line: last_line(output).ok().flatten(),
+    FinishCommandOutcome::Failed {
+        status: describe_exit_status(status),
+        last_line: last_output_line(output).ok().flatten(),
     }
 }
 
 /// Starts the command, and redirects its output to a temporary file. A pipe is not used, because a
 /// background process of the command could keep it open.
-fn spawn(command: &PendingCommand) -> io::Result<(Child, File)> {
-    let line = command.line();
+fn spawn_resume_command(command: &PendingExternalCommand) -> io::Result<(Child, File)> {
+    let line = command.command_line();
     let output = tempfile::tempfile()?;
     let mut process = Command::new(&line.program);
     for (name, _) in std::env::vars_os() {
-        if name.to_string_lossy().starts_with(OWN_VARIABLES) {
+        if name.to_string_lossy().starts_with(PRIVATE_ENV_PREFIX) {
             process.env_remove(name);
         }
     }
     let child = process
         .args(&line.arguments)
-        .env("UNSTUCK_FINISH_ENVIRONMENT", &command.order().environment)
+        .env(
+            "UNSTUCK_FINISH_ENVIRONMENT",
+            &command.database_command().environment,
+        )
         .stdin(Stdio::null())
         .stdout(output.try_clone()?)
         .stderr(output.try_clone()?)
@@ -91,7 +94,7 @@ fn spawn(command: &PendingCommand) -> io::Result<(Child, File)> {
     Ok((child, output))
 }
 
-fn describe(status: ExitStatus) -> String {
+fn describe_exit_status(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
         (Some(code), _) => format!("exit status {code}"),
         (None, Some(signal)) => format!("signal {signal}"),
@@ -99,16 +102,16 @@ fn describe(status: ExitStatus) -> String {
     }
 }
 
-fn last_line(mut output: File) -> io::Result<Option<String>> {
+fn last_output_line(mut output: File) -> io::Result<Option<String>> {
     let length = output.metadata()?.len();
-    output.seek(SeekFrom::Start(length.saturating_sub(TAIL)))?;
+    output.seek(SeekFrom::Start(length.saturating_sub(OUTPUT_TAIL_BYTES)))?;
     let mut tail = Vec::new();
-    output.take(TAIL).read_to_end(&mut tail)?;
+    output.take(OUTPUT_TAIL_BYTES).read_to_end(&mut tail)?;
     let text = String::from_utf8_lossy(&tail);
     let line = text.lines().map(str::trim).rfind(|line| !line.is_empty());
     Ok(line.map(|line| {
-        let masked = Masks::default().hide(line);
+        let masked = SensitiveDataMasker::default().mask_text(line);
         let printable = masked.chars().filter(|letter| !letter.is_control());
-        printable.take(LONGEST_LINE).collect()
+        printable.take(MAX_LINE_LENGTH).collect()
     }))
 }

@@ -10,20 +10,20 @@ mod canary;
 mod planning;
 mod watcher;
 
-use crate::ask_provider::Basis;
+use crate::ask_provider::EvidenceFreshness;
 
-pub use applying::{Applying, SMALL_PLAN, WAIT_AFTER_COMMAND};
-pub use approving::Approving;
-pub use planning::Planning;
+pub use applying::{ApplyPlanJob, SECONDS_TO_WAIT_AFTER_COMMAND, SMALL_PLAN_MAX_STEPS};
+pub use approving::ApprovalJob;
+pub use planning::PlanningJob;
 
 /// The number of payments that are changed or approved together.
-pub const BATCH: usize = 100;
+pub const BATCH_SIZE: usize = 100;
 
-/// Returns what the look-ups of a plan with this many steps may rest on when it is approved or run.
-fn fresh_basis(steps: usize) -> Basis {
-    if steps <= applying::SMALL_PLAN {
-        Basis::Fresh
+/// Returns how fresh the provider look-ups must be when a resume plan for this many payments is approved or run.
+fn look_up_freshness_for_plan_size(steps: usize) -> EvidenceFreshness {
+    if steps <= applying::SMALL_PLAN_MAX_STEPS {
+        EvidenceFreshness::Fresh
     } else {
-        Basis::FreshInBulk
+        EvidenceFreshness::FreshInBulk
     }
 }

@@ -3,8 +3,8 @@
 
 use super::look_up::{self, LookUpRequest, has_adapter};
 use crate::account::Account;
-use crate::ask_provider::Basis;
-use guard::record_facts::RecordFacts;
+use crate::ask_provider::EvidenceFreshness;
+use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
@@ -17,37 +17,39 @@ use payments::time::Instant;
 use std::sync::Arc;
 use store::postgres::PgStore;
 use triage::case::Case;
-use triage::case::money;
-use triage::inquiry::{self, KeyFile};
-use triage::verdict::Triage;
+use triage::case::money_if_known;
+use triage::inquiry::{self, KeyRecordAndLookups};
+use triage::verdict::SupportCaseVerdict;
 
 /// The maximum number of idempotency keys that are read and looked up for one support case.
-pub const MOST_KEYS: usize = 25;
+pub const MAX_KEYS_PER_SUPPORT_CASE: usize = 25;
 
-/// One idempotency key of a support case, with its record and the provider look-ups just made for
-/// it.
-pub struct CaseKey {
+/// One idempotency key of a support case, with its idempotency record and the provider look-ups just made for it.
+pub struct SupportCaseIdempotencyKey {
     pub id: RecordId,
-    /// The record of this key, or `None` if it no longer exists.
-    pub facts: Option<RecordFacts>,
+    /// The idempotency record of this key, or `None` if it no longer exists.
+    pub facts: Option<RecordWithHistory>,
     /// The provider look-ups that were made for this key during the current run.
     pub asked: Vec<Evidence>,
 }
 
 /// The database rows and provider look-ups that were collected for one support case.
-pub struct Inquiry {
+pub struct SupportCaseData {
     pub case: Case,
-    pub keys: Vec<CaseKey>,
+    pub keys: Vec<SupportCaseIdempotencyKey>,
 }
 
-impl Inquiry {
+impl SupportCaseData {
     /// Reads the orders that these idempotency records belong to. Returns `None` if the database
     /// has no data about them.
-    pub async fn read(store: &PgStore, ids: &[RecordId]) -> Result<Option<Self>, StoreError> {
+    pub async fn read_for_idempotency_records(
+        store: &PgStore,
+        ids: &[RecordId],
+    ) -> Result<Option<Self>, StoreError> {
         let mut case: Option<Case> = None;
         for id in ids {
-            match (store.case(id).await?, &mut case) {
-                (Some(more), Some(case)) => case.extend(*more),
+            match (store.load_support_case(id).await?, &mut case) {
+                (Some(more), Some(case)) => case.merge_case(*more),
                 (Some(first), none) => *none = Some(*first),
                 (None, _) => {}
             }
@@ -58,16 +60,16 @@ impl Inquiry {
         // The verdict covers the purchase of these records, and not other orders that share a
         // charge with them.
         case.found = ids.to_vec();
-        let mut known = case.keys_to_ask();
+        let mut known = case.keys_to_look_up();
         if known.is_empty() {
             // A charge that appears only in a settlement report has no key, so it is looked up by
             // its own id.
             known.extend(ids.iter().cloned());
         }
         let mut keys = Vec::new();
-        for id in known.into_iter().take(MOST_KEYS) {
-            let facts = store.record_facts(&id).await?;
-            keys.push(CaseKey {
+        for id in known.into_iter().take(MAX_KEYS_PER_SUPPORT_CASE) {
+            let facts = store.load_record_with_history(&id).await?;
+            keys.push(SupportCaseIdempotencyKey {
                 id,
                 facts,
                 asked: Vec::new(),
@@ -78,7 +80,7 @@ impl Inquiry {
 
     /// Returns true if the provider has responded to a look-up of every idempotency key during this
     /// run.
-    pub fn was_answered(&self) -> bool {
+    pub fn provider_responded_for_all_keys(&self) -> bool {
         self.keys.iter().all(|key| {
             key.asked
                 .iter()
@@ -86,23 +88,27 @@ impl Inquiry {
         })
     }
 
-    pub fn answer(&self, context: &Context) -> (Case, Triage) {
-        let evidence: Vec<Vec<Evidence>> = self.keys.iter().map(CaseKey::evidence).collect();
-        let keys: Vec<KeyFile<'_>> = self
+    pub fn triage_verdict(&self, context: &Context) -> (Case, SupportCaseVerdict) {
+        let evidence: Vec<Vec<Evidence>> = self
+            .keys
+            .iter()
+            .map(SupportCaseIdempotencyKey::new_and_stored_look_ups)
+            .collect();
+        let keys: Vec<KeyRecordAndLookups<'_>> = self
             .keys
             .iter()
             .zip(&evidence)
-            .map(|(key, evidence)| KeyFile {
+            .map(|(key, evidence)| KeyRecordAndLookups {
                 id: &key.id,
                 detail: key.facts.as_ref().map(|facts| &facts.detail),
                 evidence,
             })
             .collect();
-        inquiry::answer(&self.case, &keys, context, self.now())
+        inquiry::answer_support_question(&self.case, &keys, context, self.latest_observation_time())
     }
 
     /// Returns the time of the most recent database read or provider look-up.
-    fn now(&self) -> Instant {
+    fn latest_observation_time(&self) -> Instant {
         let read = self
             .keys
             .iter()
@@ -118,8 +124,8 @@ impl Inquiry {
     }
 }
 
-impl CaseKey {
-    fn evidence(&self) -> Vec<Evidence> {
+impl SupportCaseIdempotencyKey {
+    fn new_and_stored_look_ups(&self) -> Vec<Evidence> {
         let stored = self.facts.iter().flat_map(|facts| &facts.evidence);
         self.asked.iter().chain(stored).cloned().collect()
     }
@@ -127,65 +133,73 @@ impl CaseKey {
 
 /// Looks up the idempotency keys of several support cases at their providers, without storing the
 /// results. A list of charges that covers several keys is fetched only once.
-pub async fn look_up(
+pub async fn look_up_support_case_payments(
     store: &PgStore,
     providers: &[Arc<Account>],
     operator: &Operator,
-    inquiries: &mut [Inquiry],
+    inquiries: &mut [SupportCaseData],
     unanswered: &mut Vec<String>,
 ) {
     let mut requests = Vec::new();
     let mut waiting = Vec::new();
-    for Inquiry { case, keys } in inquiries {
-        let more = case.keys().len().saturating_sub(MOST_KEYS);
+    for SupportCaseData { case, keys } in inquiries {
+        let more = case
+            .idempotency_keys()
+            .len()
+            .saturating_sub(MAX_KEYS_PER_SUPPORT_CASE);
         if more > 0 {
             unanswered.push(format!(
                 "The provider was not asked about {more} more keys, because at most \
-                 {MOST_KEYS} idempotency keys are looked up for one case."
+                 {MAX_KEYS_PER_SUPPORT_CASE} idempotency keys are looked up for one case."
             ));
         }
-        for CaseKey { id, facts, asked } in keys {
-            match request_for(store, case, id, facts.as_mut(), operator) {
-                None => unanswered.push(not_asked(id, "it has neither a record nor a payment")),
-                Some(request) if can_be_answered(providers, &request) => {
+        for SupportCaseIdempotencyKey { id, facts, asked } in keys {
+            match look_up_request_for_key(store, case, id, facts.as_mut(), operator) {
+                None => unanswered.push(provider_not_asked_warning(
+                    id,
+                    "it has neither a record nor a payment",
+                )),
+                Some(request) if is_look_up_worthwhile(providers, &request) => {
                     waiting.push((&*id, request.provider.clone(), asked));
                     requests.push(request);
                 }
-                Some(request) => unanswered.push(no_adapter(id, request.provider.as_ref())),
+                Some(request) => unanswered.push(no_adapter_warning(id, request.provider.as_ref())),
             }
         }
     }
-    let results = look_up::look_up(store, providers, requests, Basis::Saved).await;
+    let results =
+        look_up::look_up_payments(store, providers, requests, EvidenceFreshness::Saved).await;
     for ((id, provider, asked), result) in waiting.into_iter().zip(results) {
         match result {
             Ok(evidence) => {
-                unanswered.extend(no_answer(id, &evidence));
+                unanswered.extend(look_up_warning(id, &evidence));
                 asked.push(evidence);
             }
-            Err(_) => unanswered.push(no_adapter(id, provider.as_ref())),
+            Err(_) => unanswered.push(no_adapter_warning(id, provider.as_ref())),
         }
     }
 }
 
-/// Without an adapter, only an unfinished payment is looked up. Settlement reports and events show
-/// a charge but cannot rule out another, which is the question about a finished payment.
-fn can_be_answered(providers: &[Arc<Account>], request: &LookUpRequest<'_>) -> bool {
+/// Returns whether a provider look-up is worth making. Without an adapter, only an unfinished payment is looked up:
+/// settlement reports and events show a charge but cannot rule out another, which is the question about a finished
+/// payment.
+fn is_look_up_worthwhile(providers: &[Arc<Account>], request: &LookUpRequest<'_>) -> bool {
     let facts = request.facts.as_deref();
     has_adapter(providers, request.provider.as_ref())
         || facts.is_some_and(|facts| facts.detail.record.status == RecordStatus::Processing)
 }
 
-fn not_asked(id: &RecordId, why: &str) -> String {
+fn provider_not_asked_warning(id: &RecordId, why: &str) -> String {
     format!("The provider was not asked about {id}: {why}.")
 }
 
-fn no_adapter(id: &RecordId, provider: Option<&ProviderName>) -> String {
+fn no_adapter_warning(id: &RecordId, provider: Option<&ProviderName>) -> String {
     let name = provider.map_or("(not known)", ProviderName::as_str);
-    not_asked(id, &format!("no adapter is configured for provider {name}"))
+    provider_not_asked_warning(id, &format!("no adapter is configured for provider {name}"))
 }
 
 /// Returns a warning if a provider look-up failed, found nothing or may be incomplete.
-fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
+fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
         LookupOutcome::Found {
             unanswered: None, ..
@@ -203,20 +217,22 @@ fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// Returns the look-up for an idempotency key, or `None` if there is no id to search by.
-fn request_for<'a>(
+/// Returns the provider look-up request for an idempotency key, or `None` if there is no id to search by.
+fn look_up_request_for_key<'a>(
     store: &PgStore,
     case: &Case,
     id: &RecordId,
-    facts: Option<&'a mut RecordFacts>,
+    facts: Option<&'a mut RecordWithHistory>,
     operator: &Operator,
 ) -> Option<LookUpRequest<'a>> {
     if let Some(facts) = facts {
-        return Some(LookUpRequest::for_record(store, facts, operator));
+        return Some(LookUpRequest::for_idempotency_record(
+            store, facts, operator,
+        ));
     }
     // The record may have been removed while its payment still exists.
-    let (provider, query) =
-        query_for_payment(case, id, operator).or_else(|| query_for_report(case, id, operator))?;
+    let (provider, query) = provider_query_for_payment(case, id, operator)
+        .or_else(|| provider_query_for_settlement_line(case, id, operator))?;
     Some(LookUpRequest {
         provider,
         query,
@@ -224,7 +240,7 @@ fn request_for<'a>(
     })
 }
 
-fn query_for_payment(
+fn provider_query_for_payment(
     case: &Case,
     id: &RecordId,
     operator: &Operator,
@@ -238,7 +254,7 @@ fn query_for_payment(
         provider_key: None,
         payment: row.id.clone(),
         order: row.order.clone(),
-        money: money(row.amount, row.currency.as_ref()),
+        money: money_if_known(row.amount, row.currency.as_ref()),
         window: row.created_at.map(|from| Window {
             from,
             to: row.updated_at.unwrap_or(from).max(from),
@@ -252,7 +268,7 @@ fn query_for_payment(
 
 /// Builds the look-up query for a charge that appears only in a settlement report. In `id`, the
 /// scope is the provider's name and the key is the charge id.
-fn query_for_report(
+fn provider_query_for_settlement_line(
     case: &Case,
     id: &RecordId,
     operator: &Operator,
@@ -271,7 +287,7 @@ fn query_for_report(
         provider_key: None,
         payment: None,
         order: None,
-        money: money(line.amount, line.currency.as_ref()),
+        money: money_if_known(line.amount, line.currency.as_ref()),
         window: line.at.map(|at| Window { from: at, to: at }),
         operator: operator.clone(),
         account: None,

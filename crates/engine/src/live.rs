@@ -16,18 +16,20 @@ use tokio::sync::watch;
 use super::account::Account;
 use super::clock;
 pub(crate) use databases::Databases;
-pub use databases::MOST_SKEW;
-use databases::SlowDatabases;
-use feed::Published;
-pub use feed::{Feed, FeedWatcher, Subscription};
-pub(crate) use listing::list_for_look_up;
+pub use databases::MAX_CLOCK_SKEW;
+use databases::SlowDatabasePolicy;
+use feed::PublishedSummaries;
+pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
+pub(crate) use listing::list_charges_for_look_up;
 use payments::live::{
-    Backlog, Finding, FindingKey, Phase, Problem, ReconciliationState, Round, Scope, Step, Summary,
+    Finding, FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
+    LiveReconciliationSummary, ReconciliationFailure, ReconciliationRound, ReconciliationState,
+    ReconciliationStep, RemainingReconciliationWork,
 };
 use payments::time::{self, Instant, Seconds};
-pub use steps::MOST_PAGES;
-use steps::{FIRST_STRETCH, LONGEST_STRETCH, Worker};
-pub(crate) use storage::Storage;
+pub use steps::MAX_PAGES_PER_WINDOW;
+use steps::{INITIAL_ROWS_PER_COMPARISON, MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
+pub(crate) use storage::ReconciliationStorage;
 pub use storage::storage_key;
 use store::postgres::PgStore;
 
@@ -40,25 +42,25 @@ mod storage;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
 /// next round.
-pub const ROUND_TIME: Duration = Duration::from_secs(45);
+pub const RECONCILIATION_ROUND_TIME_LIMIT: Duration = Duration::from_secs(45);
 
 /// The shorter reconciliation interval that the console uses while the provider has a charge newer
-/// than [`BUSY_FOR`].
-const BUSY_EVERY: Seconds = Seconds(60);
-const BUSY_FOR: Seconds = Seconds(900);
+/// than [`RECENT_CHARGE_MAX_AGE`].
+const BUSY_RECONCILIATION_INTERVAL: Seconds = Seconds(60);
+const RECENT_CHARGE_MAX_AGE: Seconds = Seconds(900);
 
 /// The shortest pause between two updates of the results. An update queries only the databases,
 /// unless a reconciliation round is due.
-const SHORTEST_PAUSE: Seconds = Seconds(5);
-const LONGEST_PAUSE: Seconds = Seconds(60);
+const MIN_RECONCILIATION_PAUSE: Seconds = Seconds(5);
+const MAX_RECONCILIATION_PAUSE: Seconds = Seconds(60);
 
 /// Selects whether reconciliation runs once or keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cadence {
+pub enum ReconciliationRunMode {
     /// Runs once, for a command such as `check`. The provider's charges are fetched at most once
     /// per `compare_every` interval.
     Once,
-    /// Like `Once`, but one round follows another until the whole window is compared.
+    /// Like `Once`, but one reconciliation round follows another until the whole time window is compared.
     UntilComplete,
     /// Keeps running until the console is closed.
     Continuous,
@@ -66,7 +68,7 @@ pub enum Cadence {
 
 /// Selects whether the state of reconciliation is kept after the program ends.
 #[derive(Debug, Clone)]
-pub enum Persistence {
+pub enum ReconciliationPersistence {
     Memory,
     /// Stores the state in the database schema `unstuck`, or in `directory` if the database user
     /// lacks the privileges.
@@ -76,40 +78,40 @@ pub enum Persistence {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Progress {
-    /// Another round follows at once.
+enum ReconciliationProgress {
+    /// Another reconciliation round follows at once.
     CatchingUp,
     WaitingForSlow,
     Finished,
 }
 
-/// Why a round ended.
+/// The reason why a reconciliation round ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RoundEnd {
-    /// All steps were done, or one failed.
+enum ReconciliationRoundEnd {
+    /// All steps of the reconciliation round were done, or one failed.
     NoMoreSteps,
-    OutOfTime(Backlog),
+    OutOfTime(RemainingReconciliationWork),
 }
 
 /// Compares one provider's recent charges with the payment rows of one or more databases.
 pub struct Reconciler {
     account: Arc<Account>,
-    scope: Scope,
-    cadence: Cadence,
+    scope: LiveReconciliationSettings,
+    cadence: ReconciliationRunMode,
     round_time: Duration,
     databases: Databases,
     state: ReconciliationState,
-    acknowledged: BTreeSet<FindingKey>,
-    published: watch::Sender<Published>,
+    acknowledged: BTreeSet<FindingAcknowledgementKey>,
+    published: watch::Sender<PublishedSummaries>,
 }
 
 impl Reconciler {
-    pub fn new(account: Arc<Account>, cadence: Cadence) -> Self {
+    pub fn new(account: Arc<Account>, cadence: ReconciliationRunMode) -> Self {
         Self {
             cadence,
-            round_time: ROUND_TIME,
+            round_time: RECONCILIATION_ROUND_TIME_LIMIT,
             databases: account.databases(),
-            state: account.state_for_update(),
+            state: account.copy_state_for_reconciliation(),
             scope: account.scope.clone(),
             account,
             acknowledged: BTreeSet::new(),
@@ -117,15 +119,15 @@ impl Reconciler {
         }
     }
 
-    /// Replaces the time limit of a round.
+    /// Replaces the time limit of one reconciliation round.
     #[must_use]
-    pub fn with_round_time(self, round_time: Duration) -> Self {
+    pub fn with_round_time_limit(self, round_time: Duration) -> Self {
         Self { round_time, ..self }
     }
 
     /// Returns one subscription per database, through which the reconciliation results arrive.
-    pub fn subscriptions(&self) -> Vec<Subscription> {
-        let subscribe = |database| Subscription {
+    pub fn subscriptions(&self) -> Vec<ReconciliationSubscription> {
+        let subscribe = |database| ReconciliationSubscription {
             provider: self.scope.provider.clone(),
             published: self.published.subscribe(),
             database,
@@ -137,7 +139,7 @@ impl Reconciler {
 
     /// Starts reconciling after the first successful poll, and stops when the last subscription is
     /// dropped.
-    pub fn start(mut self) -> Vec<Subscription> {
+    pub fn start(mut self) -> Vec<ReconciliationSubscription> {
         let subscriptions = self.subscriptions();
         let published = self.published.clone();
         tokio::spawn(async move {
@@ -152,130 +154,156 @@ impl Reconciler {
     async fn run(&mut self) {
         let stores: Vec<Arc<PgStore>> = self.databases.stores().cloned().collect();
         let mut writes: Vec<_> = stores.iter().map(|store| store.watch_writes()).collect();
-        select_all(stores.iter().map(|store| Box::pin(store.answered()))).await;
+        select_all(
+            stores
+                .iter()
+                .map(|store| Box::pin(store.wait_for_successful_poll())),
+        )
+        .await;
         loop {
-            self.update(clock::now().0).await;
-            if self.cadence != Cadence::Continuous {
+            self.update_results(clock::now().0).await;
+            if self.cadence != ReconciliationRunMode::Continuous {
                 return;
             }
             let now = clock::now().0;
-            let due = self.next_round(now).unwrap_or(now);
-            let pause = time::age(now, due).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
+            let due = self.next_reconciliation_time(now).unwrap_or(now);
+            let pause =
+                time::age(now, due).clamp(MIN_RECONCILIATION_PAUSE, MAX_RECONCILIATION_PAUSE);
             let changed = writes.iter_mut().map(|sent| Box::pin(sent.changed()));
-            clock::within(Duration::from_secs(pause.0), select_all(changed)).await;
+            clock::with_timeout(Duration::from_secs(pause.0), select_all(changed)).await;
         }
     }
 
-    fn next_round(&self, now: Instant) -> Option<Instant> {
-        let is_busy = self.state.newest_charge() > Some(BUSY_FOR.before(now));
-        let every = if self.cadence == Cadence::Continuous && is_busy {
-            self.scope.every.min(BUSY_EVERY)
+    fn next_reconciliation_time(&self, now: Instant) -> Option<Instant> {
+        let is_busy = self.state.newest_charge_time() > Some(RECENT_CHARGE_MAX_AGE.before(now));
+        let every = if self.cadence == ReconciliationRunMode::Continuous && is_busy {
+            self.scope.every.min(BUSY_RECONCILIATION_INTERVAL)
         } else {
             self.scope.every
         };
-        self.state.next_round(&self.scope, every, now)
+        self.state.next_round_due_at(&self.scope, every, now)
     }
 
     /// Runs a reconciliation round if one is due. Otherwise it only rechecks the known mismatches
     /// against the payment rows. Returns one summary per database.
-    pub async fn update(&mut self, now: Instant) -> Vec<Summary> {
-        self.databases.begin().await;
-        self.account.load(&mut self.databases, now).await;
-        self.account.reuse_calibration();
-        self.state = self.account.state_for_update();
-        let is_due = self.next_round(now).is_none();
-        self.compare(now, is_due).await;
+    pub async fn update_results(&mut self, now: Instant) -> Vec<LiveReconciliationSummary> {
+        self.databases.reset_failures_and_recheck().await;
+        self.account
+            .load_saved_state(&mut self.databases, now)
+            .await;
+        self.account.reuse_saved_calibration();
+        self.state = self.account.copy_state_for_reconciliation();
+        let is_due = self.next_reconciliation_time(now).is_none();
+        self.reconcile_or_recheck_mismatches(now, is_due).await;
         if self.databases.has_slow_database() {
             // Publish the findings of the fast databases first, and then wait for the slow one.
-            self.publish(now, Progress::WaitingForSlow);
-            self.databases.slow_databases = SlowDatabases::Await;
-            self.databases.begin().await;
-            self.compare(now, is_due).await;
+            self.publish_summaries(now, ReconciliationProgress::WaitingForSlow);
+            self.databases.slow_databases = SlowDatabasePolicy::Await;
+            self.databases.reset_failures_and_recheck().await;
+            self.reconcile_or_recheck_mismatches(now, is_due).await;
         }
-        self.publish(now, Progress::Finished)
+        self.publish_summaries(now, ReconciliationProgress::Finished)
     }
 
-    async fn compare(&mut self, now: Instant, is_due: bool) {
+    async fn reconcile_or_recheck_mismatches(&mut self, now: Instant, is_due: bool) {
         if is_due && self.databases.any_responding() {
-            return Box::pin(self.rounds(now)).await;
+            return Box::pin(self.run_reconciliation_rounds(now)).await;
         }
-        let charges = self.state.charges();
+        let charges = self.state.tracked_charges();
         if !charges.is_empty() {
             let rows = self
                 .databases
-                .matches(self.account.provider(), &charges)
+                .rows_matching_charges(self.account.provider(), &charges)
                 .await;
-            self.state.judge(&self.scope, &rows, now);
-            self.account.publish(&self.state);
-            self.read_acknowledgements().await;
+            self.state.compare_tracked_charges(&self.scope, &rows, now);
+            self.account.publish_reconciled_state(&self.state);
+            self.read_acknowledged_findings().await;
         }
     }
 
-    /// Runs one round, or as many as the cadence asks for. Several short rounds are used instead of
-    /// a long one, because a round's memory grows with its length and its result ages meanwhile.
-    async fn rounds(&mut self, start: Instant) {
+    /// Runs one reconciliation round, or as many as the run mode asks for. Several short rounds are used instead of a
+    /// long one, because a round's memory grows with its length and its result ages meanwhile.
+    async fn run_reconciliation_rounds(&mut self, start: Instant) {
         let elapsed = clock::stopwatch();
         let (mut now, mut backlog) = (start, None);
-        while let RoundEnd::OutOfTime(left) = self.round(now, backlog).await
-            && self.cadence == Cadence::UntilComplete
+        while let ReconciliationRoundEnd::OutOfTime(left) =
+            self.run_reconciliation_round(now, backlog).await
+            && self.cadence == ReconciliationRunMode::UntilComplete
         {
-            self.publish(now, Progress::CatchingUp);
+            self.publish_summaries(now, ReconciliationProgress::CatchingUp);
             now = Seconds(elapsed().as_secs()).after(start);
             backlog = Some(left);
-            self.databases.begin().await;
+            self.databases.reset_failures_and_recheck().await;
         }
     }
 
-    /// Runs one round. It goes on past its time limit until less than `backlog` is left, so that a
+    /// Runs one reconciliation round. It goes on past its time limit until less than `backlog` is left, so that a
     /// series of rounds ends even where new charges arrive faster than they can be listed.
-    async fn round(&mut self, now: Instant, backlog: Option<Backlog>) -> RoundEnd {
+    async fn run_reconciliation_round(
+        &mut self,
+        now: Instant,
+        backlog: Option<RemainingReconciliationWork>,
+    ) -> ReconciliationRoundEnd {
         let elapsed = clock::stopwatch();
         let mut state = self.state.clone();
         let scope = self.scope.clone();
-        let mut round = Round::begin(&mut state, &scope, now);
+        let mut round = ReconciliationRound::begin(&mut state, &scope, now);
         let mut problem = None;
-        let mut stretch = FIRST_STRETCH;
+        let mut stretch = INITIAL_ROWS_PER_COMPARISON;
         let mut has_listed = false;
-        let mut end = RoundEnd::NoMoreSteps;
+        let mut end = ReconciliationRoundEnd::NoMoreSteps;
         while problem.is_none() {
             if has_listed && elapsed() >= self.round_time {
-                let left = round.backlog();
+                let left = round.remaining_work();
                 if backlog.is_none_or(|before| left < before) {
-                    end = RoundEnd::OutOfTime(left);
+                    end = ReconciliationRoundEnd::OutOfTime(left);
                     break;
                 }
             }
             let Some(step) = round.next_step() else {
                 break;
             };
-            let is_listing = matches!(step, Step::List(_) | Step::AskRows(_));
+            let is_listing = matches!(
+                step,
+                ReconciliationStep::List(_) | ReconciliationStep::AskRows(_)
+            );
             if is_listing && has_listed {
-                stretch = stretch.saturating_mul(5).min(LONGEST_STRETCH);
+                stretch = stretch.saturating_mul(5).min(MAX_ROWS_PER_COMPARISON);
                 // Save the progress, because a monitoring system may kill a long run.
-                round.settle_periods();
-                self.save(round.state()).await;
-                self.show_progress(round.state(), now).await;
+                round.cache_listed_charge_periods();
+                self.publish_and_save_state(round.state()).await;
+                self.publish_partial_results(round.state(), now).await;
             }
             has_listed |= is_listing;
-            problem = self.worker(now, stretch).run(step, &mut round).await.err();
+            problem = self
+                .new_reconciliation_worker(now, stretch)
+                .run_step(step, &mut round)
+                .await
+                .err();
         }
-        self.worker(now, stretch).judge(&mut round).await;
-        round.finish(problem.or_else(|| self.databases.problem()));
+        self.new_reconciliation_worker(now, stretch)
+            .recheck_tracked_charges(&mut round)
+            .await;
+        round.finish(problem.or_else(|| self.databases.first_database_failure()));
         self.state = state;
-        self.read_acknowledgements().await;
+        self.read_acknowledged_findings().await;
         self.state
-            .retire_acknowledged(&self.scope, &self.acknowledged, now);
-        self.save(&self.state).await;
+            .untrack_acknowledged_charges(&self.scope, &self.acknowledged, now);
+        self.publish_and_save_state(&self.state).await;
         end
     }
 
-    async fn save(&self, state: &ReconciliationState) {
-        self.account.publish(state);
-        self.account.save(&self.databases).await;
+    async fn publish_and_save_state(&self, state: &ReconciliationState) {
+        self.account.publish_reconciled_state(state);
+        self.account.save_state(&self.databases).await;
     }
 
-    fn worker(&mut self, now: Instant, stretch: usize) -> Worker<'_> {
-        Worker {
+    fn new_reconciliation_worker(
+        &mut self,
+        now: Instant,
+        stretch: usize,
+    ) -> ReconciliationWorker<'_> {
+        ReconciliationWorker {
             provider: self.account.provider(),
             databases: &mut self.databases,
             scope: &self.scope,
@@ -284,62 +312,80 @@ impl Reconciler {
         }
     }
 
-    /// Publishes what a round has found so far, so that a console need not wait for the oldest
-    /// charges, and a command that is cut short can say how far it got.
-    async fn show_progress(&mut self, state: &ReconciliationState, now: Instant) {
+    /// Publishes what a reconciliation round has found so far, so that a console need not wait for the oldest charges,
+    /// and a command that is cut short can say how far it got.
+    async fn publish_partial_results(&mut self, state: &ReconciliationState, now: Instant) {
         let progress = match self.cadence {
-            Cadence::Continuous => Progress::Finished,
-            Cadence::Once | Cadence::UntilComplete if *state.phase() == Phase::CatchingUp => {
-                Progress::CatchingUp
+            ReconciliationRunMode::Continuous => ReconciliationProgress::Finished,
+            ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete
+                if *state.phase() == LiveReconciliationPhase::CatchingUp =>
+            {
+                ReconciliationProgress::CatchingUp
             }
-            Cadence::Once | Cadence::UntilComplete => return,
+            ReconciliationRunMode::Once | ReconciliationRunMode::UntilComplete => return,
         };
-        if self.databases.problem().is_none() {
+        if self.databases.first_database_failure().is_none() {
             self.state = state.clone();
-            self.read_acknowledgements().await;
-            self.publish(now, progress);
+            self.read_acknowledged_findings().await;
+            self.publish_summaries(now, progress);
         }
     }
 
-    async fn read_acknowledgements(&mut self) {
-        let keys: BTreeSet<FindingKey> = self.state.findings().map(Finding::key).collect();
+    async fn read_acknowledged_findings(&mut self) {
+        let keys: BTreeSet<FindingAcknowledgementKey> = self
+            .state
+            .findings()
+            .map(Finding::acknowledgement_key)
+            .collect();
         self.acknowledged.retain(|key| keys.contains(key));
-        let open: Vec<FindingKey> = keys.difference(&self.acknowledged).cloned().collect();
+        let open: Vec<FindingAcknowledgementKey> =
+            keys.difference(&self.acknowledged).cloned().collect();
         if !open.is_empty() {
-            let found = self.databases.acknowledged(open).await;
+            let found = self.databases.acknowledged_findings(open).await;
             self.acknowledged.extend(found);
         }
     }
 
-    fn publish(&self, now: Instant, progress: Progress) -> Vec<Summary> {
+    fn publish_summaries(
+        &self,
+        now: Instant,
+        progress: ReconciliationProgress,
+    ) -> Vec<LiveReconciliationSummary> {
         let mut summaries = Vec::new();
         for (index, store) in self.databases.stores().enumerate() {
             // A provider's failure affects every database, so another database's failure must not
             // hide it.
             let is_provider_blocked = matches!(
                 self.state.phase(),
-                Phase::Blocked(problem) if !matches!(problem, Problem::Database { .. })
+                LiveReconciliationPhase::Blocked(problem) if !matches!(problem, ReconciliationFailure::Database { .. })
             );
-            let of_another = self.databases.problem().filter(|_| !is_provider_blocked);
-            let problem = self.databases.problem_of(index).or(of_another);
+            let of_another = self
+                .databases
+                .first_database_failure()
+                .filter(|_| !is_provider_blocked);
+            let problem = self.databases.failure_of_database(index).or(of_another);
             let scope = &self.scope;
             let acknowledged = &self.acknowledged;
-            let open = self.state.open_payments(scope, index, acknowledged, now);
-            store.set_open_payments(&scope.provider, open);
+            let open = self
+                .state
+                .no_risk_payment_criteria(scope, index, acknowledged, now);
+            store.set_no_risk_payment_criteria(&scope.provider, open);
             summaries.push(
                 self.state
                     .summary(scope, index, acknowledged, problem.as_ref()),
             );
         }
         let waiting = match progress {
-            Progress::CatchingUp => (0..summaries.len()).collect(),
-            Progress::WaitingForSlow => self.databases.slow_indexes().collect(),
-            Progress::Finished => Vec::new(),
+            ReconciliationProgress::CatchingUp => (0..summaries.len()).collect(),
+            ReconciliationProgress::WaitingForSlow => {
+                self.databases.slow_database_indexes().collect()
+            }
+            ReconciliationProgress::Finished => Vec::new(),
         };
-        self.published.send_replace(Published {
+        self.published.send_replace(PublishedSummaries {
             summaries: summaries.clone(),
             waiting,
-            warning: self.account.warning(),
+            warning: self.account.save_failure_warning(),
         });
         summaries
     }

@@ -1,7 +1,7 @@
 //! Looks up payments at their providers, or in the loaded settlement reports where no adapter is
 //! configured. Nothing is stored.
 //!
-//! Plans, tickets, reports and the final check before a change all call [`look_up`], so they send
+//! Plans, tickets, reports and the final check before a change all call [`look_up_payments`], so they send
 //! the same queries about a payment.
 
 use std::sync::Arc;
@@ -10,10 +10,10 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 
 use crate::account::Account;
-use crate::ask_provider::{Basis, ask_provider};
+use crate::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::clock;
-use crate::missed_event::add_missed_event;
-use guard::record_facts::RecordFacts;
+use crate::missed_event::add_missed_webhook_event;
+use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
@@ -21,11 +21,11 @@ use payments::query::Query;
 use store::postgres::PgStore;
 
 /// The number of payments whose missed webhook event is searched for at the same time.
-const EVENTS_AT_ONCE: usize = 8;
+const MAX_CONCURRENT_EVENT_SEARCHES: usize = 8;
 
-/// The reason why a look-up could not be made.
+/// The reason why a provider look-up could not be made.
 #[derive(Debug, thiserror::Error)]
-pub enum NotAsked {
+pub enum LookUpNotMadeError {
     #[error("{0}.")]
     Store(#[from] StoreError),
     #[error("the record does not exist.")]
@@ -47,35 +47,39 @@ pub enum NotAsked {
     IntentNotLogged(StoreError),
 }
 
-/// A payment to look up.
+/// A payment to look up at its provider.
 pub struct LookUpRequest<'a> {
     pub provider: Option<ProviderName>,
     pub query: Query,
-    /// The payment's record, if it has one. It is read again if the look-up reveals a new id.
-    pub facts: Option<&'a mut RecordFacts>,
+    /// The payment's idempotency record, if it has one. It is read again if the provider look-up reveals a new id.
+    pub facts: Option<&'a mut RecordWithHistory>,
 }
 
 impl<'a> LookUpRequest<'a> {
-    pub fn for_record(store: &PgStore, facts: &'a mut RecordFacts, operator: &Operator) -> Self {
+    pub fn for_idempotency_record(
+        store: &PgStore,
+        facts: &'a mut RecordWithHistory,
+        operator: &Operator,
+    ) -> Self {
         Self {
             provider: facts.detail.record.provider.clone(),
-            query: query_for(store, facts, operator),
+            query: provider_query_for_record(store, facts, operator),
             facts: Some(facts),
         }
     }
 }
 
-/// A record, and the look-up that was just made for it.
+/// An idempotency record, and the provider look-up that was just made for it.
 #[derive(Debug)]
-pub struct LookedUp {
-    pub facts: RecordFacts,
-    pub evidence: Result<Evidence, NotAsked>,
+pub struct RecordWithLookUp {
+    pub facts: RecordWithHistory,
+    pub evidence: Result<Evidence, LookUpNotMadeError>,
 }
 
-impl LookedUp {
-    /// Returns the record with this look-up as its only new one. Without a look-up it has none at
-    /// all, so that an older one is not taken for the present.
-    pub fn into_current(mut self) -> RecordFacts {
+impl RecordWithLookUp {
+    /// Returns the idempotency record with this provider look-up as its newest evidence. If no look-up was made, all
+    /// its evidence is removed, so that an older look-up is not mistaken for a current one.
+    pub fn into_record_with_latest_look_up(mut self) -> RecordWithHistory {
         match self.evidence {
             Ok(evidence) => {
                 self.facts
@@ -98,12 +102,12 @@ pub fn has_adapter(providers: &[Arc<Account>], name: Option<&ProviderName>) -> b
 
 /// Looks up payments, and returns the results in the same order. A list of charges that covers
 /// several of them is fetched only once.
-pub async fn look_up(
+pub async fn look_up_payments(
     store: &PgStore,
     providers: &[Arc<Account>],
     requests: Vec<LookUpRequest<'_>>,
-    basis: Basis,
-) -> Vec<Result<Evidence, NotAsked>> {
+    basis: EvidenceFreshness,
+) -> Vec<Result<Evidence, LookUpNotMadeError>> {
     let mut results = Vec::with_capacity(requests.len());
     let mut rest: Vec<_> = requests.into_iter().enumerate().collect();
     for provider in providers {
@@ -113,85 +117,101 @@ pub async fn look_up(
             })
             .unzip();
         // Without the concrete type, callers stay within the compiler's recursion limit.
-        let asking: BoxFuture<'_, _> = Box::pin(at_provider(store, provider, own, basis));
+        let asking: BoxFuture<'_, _> = Box::pin(look_up_at_provider(store, provider, own, basis));
         let found = asking.await;
         results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
     }
     for (position, request) in rest {
-        results.push((position, Box::pin(in_reports(store, request)).await));
+        results.push((
+            position,
+            Box::pin(look_up_in_settlement_reports(store, request)).await,
+        ));
     }
     results.sort_by_key(|(position, _)| *position);
     results.into_iter().map(|(_, result)| result).collect()
 }
 
-/// Calls [`look_up`] for records that were just read, and returns each with its result.
-pub async fn look_up_records(
+/// Calls [`look_up_payments`] for idempotency records that were just read, and returns each with its result.
+pub async fn look_up_idempotency_records(
     store: &PgStore,
     providers: &[Arc<Account>],
     operator: &Operator,
-    mut records: Vec<RecordFacts>,
-    basis: Basis,
-) -> Vec<LookedUp> {
+    mut records: Vec<RecordWithHistory>,
+    basis: EvidenceFreshness,
+) -> Vec<RecordWithLookUp> {
     let elapsed = clock::stopwatch();
     let requests = records
         .iter_mut()
-        .map(|facts| LookUpRequest::for_record(store, facts, operator))
+        .map(|facts| LookUpRequest::for_idempotency_record(store, facts, operator))
         .collect();
-    let results = look_up(store, providers, requests, basis).await;
+    let results = look_up_payments(store, providers, requests, basis).await;
     // A look-up must not seem to lie in the future of the record that it is judged with.
     let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
-    let advance = |(mut facts, evidence): (RecordFacts, _)| {
+    let advance = |(mut facts, evidence): (RecordWithHistory, _)| {
         facts.at = facts.at.checked_add_signed(passed).unwrap_or(facts.at);
-        LookedUp { facts, evidence }
+        RecordWithLookUp { facts, evidence }
     };
     records.into_iter().zip(results).map(advance).collect()
 }
 
-async fn in_reports(store: &PgStore, request: LookUpRequest<'_>) -> Result<Evidence, NotAsked> {
-    let name = request.provider.ok_or(NotAsked::ProviderNotKnown)?;
-    match store.look_up_in_reports(&request.query, &name).await {
+async fn look_up_in_settlement_reports(
+    store: &PgStore,
+    request: LookUpRequest<'_>,
+) -> Result<Evidence, LookUpNotMadeError> {
+    let name = request
+        .provider
+        .ok_or(LookUpNotMadeError::ProviderNotKnown)?;
+    match store
+        .look_up_in_settlement_reports(&request.query, &name)
+        .await
+    {
         Ok(Some(evidence)) => Ok(evidence),
-        Ok(None) => Err(NotAsked::NoAdapter(name)),
-        Err(why) => Err(NotAsked::ReportsUnreadable(name, why)),
+        Ok(None) => Err(LookUpNotMadeError::NoAdapter(name)),
+        Err(why) => Err(LookUpNotMadeError::ReportsUnreadable(name, why)),
     }
 }
 
-/// A record and the result of its look-up so far.
-type InProgress<'a> = (&'a mut RecordFacts, &'a mut Evidence);
+/// An idempotency record and the result so far of its provider look-up.
+type LookUpInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
 
-async fn at_provider(
+async fn look_up_at_provider(
     store: &PgStore,
     account: &Account,
     mut requests: Vec<LookUpRequest<'_>>,
-    basis: Basis,
+    basis: EvidenceFreshness,
 ) -> Vec<Evidence> {
     let queries: Vec<Query> = requests.iter().map(|one| one.query.clone()).collect();
-    let mut results = ask_provider(store, account, &queries, basis).await;
-    ask_again(
+    let mut results = ask_provider_about_payments(store, account, &queries, basis).await;
+    repeat_look_ups_with_new_ids(
         store,
         account,
-        with_records(&mut requests, &mut results),
+        pair_results_with_records(&mut requests, &mut results),
         basis,
     )
     .await;
     let provider = account.provider();
     let mut searches = Vec::new();
-    for (facts, evidence) in with_records(&mut requests, &mut results) {
+    for (facts, evidence) in pair_results_with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&facts.detail);
-        searches.push(add_missed_event(store, provider, &facts.detail, evidence));
+        searches.push(add_missed_webhook_event(
+            store,
+            provider,
+            &facts.detail,
+            evidence,
+        ));
     }
     stream::iter(searches)
-        .buffer_unordered(EVENTS_AT_ONCE)
+        .buffer_unordered(MAX_CONCURRENT_EVENT_SEARCHES)
         .collect::<()>()
         .await;
     results
 }
 
-/// Pairs each result with its record, and leaves out the payments that have none.
-fn with_records<'a>(
+/// Pairs each provider look-up result with its idempotency record, and leaves out the payments that have none.
+fn pair_results_with_records<'a>(
     requests: &'a mut [LookUpRequest<'_>],
     results: &'a mut [Evidence],
-) -> Vec<InProgress<'a>> {
+) -> Vec<LookUpInProgress<'a>> {
     requests
         .iter_mut()
         .zip(results)
@@ -199,14 +219,19 @@ fn with_records<'a>(
         .collect()
 }
 
-/// Repeats the look-ups whose response has revealed an id that our rows lack, such as the order's.
-async fn ask_again(store: &PgStore, account: &Account, all: Vec<InProgress<'_>>, basis: Basis) {
-    let mut repeated = reread_where_ids_were_learned(store, all).await;
+/// Repeats the provider look-ups whose response has revealed an id that our rows lack, such as the order's.
+async fn repeat_look_ups_with_new_ids(
+    store: &PgStore,
+    account: &Account,
+    all: Vec<LookUpInProgress<'_>>,
+    basis: EvidenceFreshness,
+) {
+    let mut repeated = reread_payments_with_new_ids(store, all).await;
     let queries: Vec<Query> = repeated
         .iter()
-        .map(|(facts, first)| query_for(store, facts, &first.operator))
+        .map(|(facts, first)| provider_query_for_record(store, facts, &first.operator))
         .collect();
-    let results = ask_provider(store, account, &queries, basis).await;
+    let results = ask_provider_about_payments(store, account, &queries, basis).await;
     for ((_, evidence), second) in repeated.iter_mut().zip(results) {
         if second.charges().is_empty() {
             let why = format!("a second request gave: {}", second.outcome.as_str());
@@ -215,20 +240,25 @@ async fn ask_again(store: &PgStore, account: &Account, all: Vec<InProgress<'_>>,
             **evidence = second;
         }
     }
-    reread_where_ids_were_learned(store, repeated).await;
+    reread_payments_with_new_ids(store, repeated).await;
 }
 
-fn query_for(store: &PgStore, facts: &RecordFacts, operator: &Operator) -> Query {
-    Query::about(&facts.detail, operator.clone()).until_last_send(&facts.detail, store.policy())
-}
-
-/// Reads those records again whose look-up has revealed something new, and returns them. A look-up
-/// whose record cannot be read is marked as incomplete.
-async fn reread_where_ids_were_learned<'a>(
+fn provider_query_for_record(
     store: &PgStore,
-    mut all: Vec<InProgress<'a>>,
-) -> Vec<InProgress<'a>> {
-    all.retain(|(facts, evidence)| store.learn_from(&facts.detail, evidence));
+    facts: &RecordWithHistory,
+    operator: &Operator,
+) -> Query {
+    Query::for_record(&facts.detail, operator.clone())
+        .extend_to_last_charge_attempt(&facts.detail, store.policy())
+}
+
+/// Reads again the idempotency records whose provider look-up has revealed something new, and returns them. A look-up
+/// whose record cannot be read is marked as incomplete.
+async fn reread_payments_with_new_ids<'a>(
+    store: &PgStore,
+    mut all: Vec<LookUpInProgress<'a>>,
+) -> Vec<LookUpInProgress<'a>> {
+    all.retain(|(facts, evidence)| store.cache_ids_from_provider_lookup(&facts.detail, evidence));
     if all.is_empty() {
         return all;
     }
@@ -236,7 +266,7 @@ async fn reread_where_ids_were_learned<'a>(
         .iter()
         .map(|(facts, _)| facts.detail.record.id.clone())
         .collect();
-    let (read, why) = match store.facts_of(&ids).await {
+    let (read, why) = match store.load_records_with_history(&ids).await {
         Ok(read) => (read, "the record no longer exists".to_owned()),
         Err(error) => (Vec::new(), error.to_string()),
     };

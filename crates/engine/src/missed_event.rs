@@ -1,11 +1,11 @@
 //! Finds the provider's webhook event that the payment service has missed, so that it can be
 //! resent.
 
-use payments::application::Application;
+use payments::application::FinishViaApplicationConfig;
 use payments::evidence::{Class, Evidence, LookupOutcome, Observed};
 use payments::query::Query;
 use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::Finisher;
+use payments::terms::ResumeExecutor;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
@@ -13,7 +13,7 @@ use store::postgres::PgStore;
 /// payment with exactly one successful charge, which the payment service has to record itself.
 ///
 /// The event is only advice. Failing to find it never changes what the look-up says about money.
-pub async fn add_missed_event(
+pub async fn add_missed_webhook_event(
     store: &PgStore,
     provider: &HttpProvider,
     detail: &RecordDetail,
@@ -21,21 +21,24 @@ pub async fn add_missed_event(
 ) {
     let application = detail.terms.application.as_deref();
     let is_wanted = detail.record.status == RecordStatus::Processing
-        && detail.terms.adopt == Finisher::Service
-        && application.is_none_or(Application::needs_event);
-    let query = Query::about(detail, evidence.operator.clone());
-    let Some(charge) = only_paid_charge(evidence).filter(|_| is_wanted) else {
+        && detail.terms.adopt == ResumeExecutor::Service
+        && application.is_none_or(FinishViaApplicationConfig::needs_webhook_event);
+    let query = Query::for_record(detail, evidence.operator.clone());
+    let Some(charge) = sole_paid_charge(evidence).filter(|_| is_wanted) else {
         return;
     };
-    let Ok(sent) = store.as_sent(&[query], &provider.links()).await else {
+    let Ok(sent) = store
+        .translate_to_provider_ids(&[query], &provider.merchant_id_field_mappings())
+        .await
+    else {
         return;
     };
     let account = sent.first().and_then(|query| query.account.as_ref());
     let kind = application.and_then(|application| application.event.as_deref());
-    charge.details.event = Box::pin(provider.event_of(charge, kind, account)).await;
+    charge.details.event = Box::pin(provider.find_event_to_resend(charge, kind, account)).await;
 }
 
-fn only_paid_charge(evidence: &mut Evidence) -> Option<&mut Observed> {
+fn sole_paid_charge(evidence: &mut Evidence) -> Option<&mut Observed> {
     let LookupOutcome::Found { observed, .. } = &mut evidence.outcome else {
         return None;
     };

@@ -1,32 +1,32 @@
 //! Takes snapshots of one database.
 //!
-//! The console, `check`, `findings`, `list` and `resume` all call [`Observer::observe`]. They differ
-//! only in the [`Depth`] that they ask for.
+//! The console, `check`, `findings`, `list` and `resume` all call [`Observer::take_snapshot`]. They differ
+//! only in the [`SnapshotDepth`] that they ask for.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 
-use super::live::FeedWatcher;
-use super::screen_details::DetailsFeed;
-use super::sources::Sources;
-use super::survey::SurveyFeed;
+use super::live::ReconciliationFeedWatcher;
+use super::screen_details::ScreenDetailsFeed;
+use super::sources::ExternalDataSources;
+use super::survey::BackgroundLookUpFeed;
 use crate::account::Account;
-use monitor::snapshot::{ScreenDetails, Snapshot};
+use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::survey::Survey;
-use payments::live::UnfinishedWindow;
+use monitor::survey::BackgroundProviderLookups;
+use payments::live::PartialReconciliationPolicy;
 use payments::policy::Context;
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 
-/// The maximum number of background steps for a [`Depth::Audited`] snapshot. It is enough to check
+/// The maximum number of background steps for a [`SnapshotDepth::Audited`] snapshot. It is enough to check
 /// every rule and to read one hour of requests.
-const MOST_AUDIT_STEPS: usize = 400;
+const MAX_FULL_RULE_CHECK_STEPS: usize = 400;
 
 /// Selects how much a snapshot contains, and therefore how long it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Depth {
+pub enum SnapshotDepth {
     /// Polls the database once, and adds whatever the background sources have reported so far,
     /// without waiting for them.
     Latest,
@@ -44,7 +44,7 @@ pub enum Depth {
 
 /// The progress of a snapshot that waits for background sources (`Complete` or `Audited`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stage {
+pub enum SnapshotStage {
     /// The database has responded. Until live reconciliation ends, checkouts that customers
     /// abandoned may still be counted as stuck.
     Polled,
@@ -55,18 +55,18 @@ pub enum Stage {
 type PollResult = Result<Snapshot, StoreError>;
 
 /// Notices when a background source has a result that should be shown at once.
-pub(crate) struct Watcher {
-    live: FeedWatcher,
-    survey: Option<watch::Receiver<Arc<Survey>>>,
-    details: Option<watch::Receiver<Arc<ScreenDetails>>>,
+pub(crate) struct BackgroundSourceWatcher {
+    live: ReconciliationFeedWatcher,
+    survey: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
+    details: Option<watch::Receiver<Arc<ConsoleOnlySnapshotData>>>,
 }
 
-impl Watcher {
-    pub async fn changed(&mut self) {
+impl BackgroundSourceWatcher {
+    pub async fn wait_for_change(&mut self) {
         let survey = async { self.survey.as_mut()?.changed().await.ok() };
         let details = async { self.details.as_mut()?.changed().await.ok() };
         tokio::select! {
-            () = self.live.changed() => {}
+            () = self.live.wait_for_change() => {}
             Some(()) = survey => {}
             Some(()) = details => {}
         }
@@ -76,14 +76,14 @@ impl Watcher {
 /// Takes snapshots of one database, and adds data from outside it, such as reconciliation results.
 pub struct Observer {
     store: Arc<PgStore>,
-    sources: Sources,
-    survey: Option<SurveyFeed>,
-    details: Option<DetailsFeed>,
-    progress: Mutex<Option<(Stage, PollResult)>>,
+    sources: ExternalDataSources,
+    survey: Option<BackgroundLookUpFeed>,
+    details: Option<ScreenDetailsFeed>,
+    progress: Mutex<Option<(SnapshotStage, PollResult)>>,
 }
 
 impl Observer {
-    pub fn new(store: Arc<PgStore>, sources: Sources) -> Self {
+    pub fn new(store: Arc<PgStore>, sources: ExternalDataSources) -> Self {
         Self {
             store,
             sources,
@@ -95,21 +95,25 @@ impl Observer {
 
     /// Creates an observer that reads only the database.
     pub fn without_sources(store: Arc<PgStore>) -> Self {
-        Self::new(store, Sources::default())
+        Self::new(store, ExternalDataSources::default())
     }
 
-    /// Adds the names of orders and the abandoned payments to the snapshots of a console.
+    /// Adds the names of orders and the abandoned payments to the snapshots that the console shows.
     #[must_use]
-    pub fn with_screen_details(mut self) -> Self {
-        self.details = Some(DetailsFeed::start(Arc::clone(&self.store)));
+    pub fn with_order_names_and_abandoned(mut self) -> Self {
+        self.details = Some(ScreenDetailsFeed::start(Arc::clone(&self.store)));
         self
     }
 
-    /// Adds background look-ups of the open payments to the snapshots of a console.
+    /// Adds background provider look-ups of the open payments to the snapshots that the console shows.
     #[must_use]
-    pub fn with_survey(mut self, providers: Vec<Arc<Account>>, context: Context) -> Self {
+    pub fn with_background_look_ups(
+        mut self,
+        providers: Vec<Arc<Account>>,
+        context: Context,
+    ) -> Self {
         if !providers.is_empty() {
-            self.survey = Some(SurveyFeed::start(
+            self.survey = Some(BackgroundLookUpFeed::start(
                 Arc::clone(&self.store),
                 providers,
                 context,
@@ -118,11 +122,11 @@ impl Observer {
         self
     }
 
-    pub(crate) fn watcher(&self) -> Watcher {
-        Watcher {
+    pub(crate) fn background_source_watcher(&self) -> BackgroundSourceWatcher {
+        BackgroundSourceWatcher {
             live: self.sources.live.watcher(),
-            survey: self.survey.as_ref().map(SurveyFeed::watcher),
-            details: self.details.as_ref().map(DetailsFeed::watcher),
+            survey: self.survey.as_ref().map(BackgroundLookUpFeed::subscribe),
+            details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
         }
     }
 
@@ -132,44 +136,45 @@ impl Observer {
 
     /// Takes a snapshot. If a single query fails, that part of the snapshot is marked NOT KNOWN and
     /// the call still succeeds.
-    pub async fn observe(&self, depth: Depth) -> PollResult {
+    pub async fn take_snapshot(&self, depth: SnapshotDepth) -> PollResult {
         match depth {
-            Depth::Latest => {
+            SnapshotDepth::Latest => {
                 let mut snapshot = self.store.poll().await?;
                 self.sources
-                    .add_to(&mut snapshot, UnfinishedWindow::HoldsSoFar);
+                    .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::HoldsSoFar);
                 if let Some(details) = &self.details {
-                    details.add_to(&mut snapshot);
+                    details.add_to_snapshot(&mut snapshot);
                 }
                 if let Some(survey) = &self.survey {
-                    survey.add_to(&mut snapshot);
+                    survey.add_to_snapshot(&mut snapshot);
                 }
                 Ok(snapshot)
             }
-            Depth::Reconciled => {
+            SnapshotDepth::Reconciled => {
                 let mut snapshot = self.store.poll().await?;
-                self.sources.live.wait_for_first().await;
-                self.sources
-                    .live
-                    .add_to(&mut snapshot, UnfinishedWindow::IsNotKnown);
+                self.sources.live.wait_for_first_results().await;
+                self.sources.live.add_results_to_snapshot(
+                    &mut snapshot,
+                    PartialReconciliationPolicy::IsNotKnown,
+                );
                 Ok(snapshot)
             }
-            Depth::Complete => {
+            SnapshotDepth::Complete => {
                 let first = self.store.poll().await;
-                Box::pin(self.wait_for_sources(first)).await
+                Box::pin(self.wait_for_background_sources(first)).await
             }
-            Depth::Audited => {
-                let first = Box::pin(self.audit()).await;
-                Box::pin(self.wait_for_sources(first)).await
+            SnapshotDepth::Audited => {
+                let first = Box::pin(self.poll_after_full_rule_check()).await;
+                Box::pin(self.wait_for_background_sources(first)).await
             }
-            Depth::AllRows => self.store.poll_all_rows().await,
+            SnapshotDepth::AllRows => self.store.poll_all_rows().await,
         }
     }
 
     /// Returns how far a `Complete` or `Audited` snapshot has got, or `None` until its first poll
     /// ends.
-    pub fn stage(&self) -> Option<Stage> {
-        self.progress().as_ref().map(|(stage, _)| *stage)
+    pub fn snapshot_stage(&self) -> Option<SnapshotStage> {
+        self.lock_progress().as_ref().map(|(stage, _)| *stage)
     }
 
     /// Returns the partial result of a `Complete` or `Audited` snapshot, for a caller that cannot
@@ -177,48 +182,54 @@ impl Observer {
     ///
     /// Background sources that have not reported yet appear as NOT KNOWN.
     pub fn snapshot_so_far(&self) -> Option<PollResult> {
-        let (_, polled) = self.progress().clone()?;
-        Some(polled.map(|snapshot| self.with_sources(snapshot)))
+        let (_, polled) = self.lock_progress().clone()?;
+        Some(polled.map(|snapshot| self.add_background_results(snapshot)))
     }
 
-    async fn audit(&self) -> PollResult {
+    async fn poll_after_full_rule_check(&self) -> PollResult {
         self.store.poll().await?;
-        for _ in 0..MOST_AUDIT_STEPS {
+        for _ in 0..MAX_FULL_RULE_CHECK_STEPS {
             // A step that fails is NOT KNOWN in the snapshot. The other steps are still useful.
-            if matches!(self.store.run_background().await, Ok(Background::Idle)) {
+            if matches!(
+                self.store.run_next_background_task().await,
+                Ok(BackgroundWorkOutcome::Idle)
+            ) {
                 break;
             }
         }
         self.store.poll().await
     }
 
-    async fn wait_for_sources(&self, first: PollResult) -> PollResult {
-        *self.progress() = Some((Stage::Polled, first.clone()));
+    async fn wait_for_background_sources(&self, first: PollResult) -> PollResult {
+        *self.lock_progress() = Some((SnapshotStage::Polled, first.clone()));
         let first = first?;
-        let (reconciled, ()) = tokio::join!(self.reconcile(first), self.sources.wait_for_logs());
-        Ok(self.with_sources(reconciled?))
+        let (reconciled, ()) = tokio::join!(
+            self.poll_after_reconciliation(first),
+            self.sources.wait_for_first_log_reads()
+        );
+        Ok(self.add_background_results(reconciled?))
     }
 
     /// Waits for live reconciliation and then polls again, because only reconciliation shows which
     /// open payments were abandoned by the customer.
-    async fn reconcile(&self, first: Snapshot) -> PollResult {
-        self.sources.live.wait_for_first().await;
+    async fn poll_after_reconciliation(&self, first: Snapshot) -> PollResult {
+        self.sources.live.wait_for_first_results().await;
         let polled = if self.sources.live.subscriptions.is_empty() {
             Ok(first)
         } else {
             self.store.poll().await
         };
-        *self.progress() = Some((Stage::Reconciled, polled.clone()));
+        *self.lock_progress() = Some((SnapshotStage::Reconciled, polled.clone()));
         polled
     }
 
-    fn with_sources(&self, mut snapshot: Snapshot) -> Snapshot {
+    fn add_background_results(&self, mut snapshot: Snapshot) -> Snapshot {
         self.sources
-            .add_to(&mut snapshot, UnfinishedWindow::IsNotKnown);
+            .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::IsNotKnown);
         snapshot
     }
 
-    fn progress(&self) -> MutexGuard<'_, Option<(Stage, PollResult)>> {
+    fn lock_progress(&self) -> MutexGuard<'_, Option<(SnapshotStage, PollResult)>> {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -9,41 +9,45 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
 
 use super::clock;
-use super::observer::{Depth, Observer};
-use guard::server::ServerFacts;
-use monitor::snapshot::{Polled, Snapshot};
+use super::observer::{Observer, SnapshotDepth};
+use guard::server::DatabaseServerInfo;
+use monitor::snapshot::{Snapshot, SnapshotPollResult};
 use monitor::store_error::StoreError;
 use payments::time::Seconds;
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 
-/// The seconds to wait after each consecutive failure. The last value applies to all later ones.
-const BACK_OFF: [u64; 5] = [1, 2, 4, 8, 15];
+/// The seconds to wait after each consecutive failed poll. The last value applies to all later ones.
+const BACK_OFF_SECONDS: [u64; 5] = [1, 2, 4, 8, 15];
 
 /// A channel that holds `None` until the first successful poll, and the database handle afterwards.
-pub type StoreSlot = watch::Receiver<Option<Arc<PgStore>>>;
+pub type ConnectedStoreReceiver = watch::Receiver<Option<Arc<PgStore>>>;
 
 /// An event that the poller reports separately from the poll results.
 #[derive(Debug)]
 pub enum PollerEvent {
     /// The database server's details, such as the role and its privileges, were read for the first
     /// time or have changed.
-    Connected(Box<ServerFacts>),
+    Connected(Box<DatabaseServerInfo>),
     /// The polling task panicked and was started again.
     Restarted,
 }
 
 /// The handle of a running poller. Polling stops when `latest` is dropped.
-pub struct Polling {
-    pub latest: watch::Receiver<Option<Polled>>,
-    pub store: StoreSlot,
+pub struct PollerHandle {
+    pub latest: watch::Receiver<Option<SnapshotPollResult>>,
+    pub store: ConnectedStoreReceiver,
     /// Notify this to start the next poll at once.
     pub nudge: Arc<Notify>,
 }
 
 /// Starts polling the database at the given interval, and starts checking the consistency rules in
 /// the background.
-pub fn start(observer: Observer, every: Seconds, events: mpsc::Sender<PollerEvent>) -> Polling {
+pub fn start_polling(
+    observer: Observer,
+    every: Seconds,
+    events: mpsc::Sender<PollerEvent>,
+) -> PollerHandle {
     let (results, latest) = watch::channel(None);
     let (connected, store) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
@@ -56,9 +60,9 @@ pub fn start(observer: Observer, every: Seconds, events: mpsc::Sender<PollerEven
         nudge: Arc::clone(&nudge),
         poll_ended: Arc::clone(&poll_ended),
     });
-    tokio::spawn(supervise(poller, events.clone()));
+    tokio::spawn(supervise_poller(poller, events.clone()));
     tokio::spawn(run_background_work(store.clone(), poll_ended, events));
-    Polling {
+    PollerHandle {
         latest,
         store,
         nudge,
@@ -66,12 +70,12 @@ pub fn start(observer: Observer, every: Seconds, events: mpsc::Sender<PollerEven
 }
 
 /// Runs the poller, and starts it again whenever it panics.
-async fn supervise(poller: Arc<Poller>, events: mpsc::Sender<PollerEvent>) {
+async fn supervise_poller(poller: Arc<Poller>, events: mpsc::Sender<PollerEvent>) {
     while let Err(error) = tokio::spawn(Arc::clone(&poller).run()).await {
         if error.is_cancelled() || events.send(PollerEvent::Restarted).await.is_err() {
             return;
         }
-        clock::pause(Duration::from_secs(1)).await;
+        clock::sleep_for(Duration::from_secs(1)).await;
     }
 }
 
@@ -79,17 +83,17 @@ async fn supervise(poller: Arc<Poller>, events: mpsc::Sender<PollerEvent>) {
 ///
 /// The results appear in the next snapshot, where work that cannot be finished is marked NOT KNOWN.
 async fn run_background_work(
-    mut slot: StoreSlot,
+    mut slot: ConnectedStoreReceiver,
     poll_ended: Arc<Notify>,
     events: mpsc::Sender<PollerEvent>,
 ) {
     let mut reported = None;
-    while let Some(store) = wait_for_store(&mut slot).await {
+    while let Some(store) = wait_for_database_connection(&mut slot).await {
         let working = Arc::clone(&store);
         // Each step has its own task, so that a panic loses only that step.
-        let step = tokio::spawn(async move { working.run_background().await }).await;
+        let step = tokio::spawn(async move { working.run_next_background_task().await }).await;
         if let Some(facts) = store
-            .facts()
+            .cached_server_info()
             .filter(|facts| reported.as_ref() != Some(facts))
         {
             reported = Some(facts.clone());
@@ -97,20 +101,20 @@ async fn run_background_work(
             let _ = events.send(PollerEvent::Connected(Box::new(facts))).await;
         }
         match step {
-            Ok(Ok(Background::Worked { rest })) => clock::pause(rest).await,
-            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => poll_ended.notified().await,
+            Ok(Ok(BackgroundWorkOutcome::Worked { rest })) => clock::sleep_for(rest).await,
+            Ok(Ok(BackgroundWorkOutcome::Idle) | Err(_)) | Err(_) => poll_ended.notified().await,
         }
     }
 }
 
-async fn wait_for_store(slot: &mut StoreSlot) -> Option<Arc<PgStore>> {
+async fn wait_for_database_connection(slot: &mut ConnectedStoreReceiver) -> Option<Arc<PgStore>> {
     slot.wait_for(Option::is_some).await.ok()?.clone()
 }
 
 struct Poller {
     observer: Observer,
     every: Seconds,
-    results: watch::Sender<Option<Polled>>,
+    results: watch::Sender<Option<SnapshotPollResult>>,
     connected: watch::Sender<Option<Arc<PgStore>>>,
     nudge: Arc<Notify>,
     /// Wakes the background task after each poll, so that it can check whether any work is due.
@@ -125,23 +129,27 @@ impl Poller {
             .as_ref()
             .map_or(0, |last| last.generation);
         let mut failures: usize = 0;
-        let mut sources = self.observer.watcher();
+        let mut sources = self.observer.background_source_watcher();
         while !self.results.is_closed() {
             generation = generation.saturating_add(1);
             let result = self.poll_once().await;
             let (pause, next_try) = if result.is_ok() {
                 failures = 0;
-                let every = self.observer.store().attention().poll_every(self.every);
+                let every = self
+                    .observer
+                    .store()
+                    .user_attention_level()
+                    .poll_interval(self.every);
                 (Duration::from_secs(every.0), None)
             } else {
-                let pause = back_off(failures);
+                let pause = back_off_delay(failures);
                 failures = failures.saturating_add(1);
                 let next = chrono::TimeDelta::from_std(pause)
                     .ok()
                     .and_then(|pause| clock::now().0.checked_add_signed(pause));
                 (pause, next)
             };
-            self.results.send_replace(Some(Polled {
+            self.results.send_replace(Some(SnapshotPollResult {
                 generation,
                 result,
                 next_try,
@@ -150,17 +158,17 @@ impl Poller {
             let woken = async {
                 tokio::select! {
                     () = self.nudge.notified() => {}
-                    () = sources.changed(), if failures == 0 => {}
+                    () = sources.wait_for_change(), if failures == 0 => {}
                 }
             };
-            clock::within(pause, woken).await;
+            clock::with_timeout(pause, woken).await;
         }
     }
 
     /// Polls the database once. No timeout is needed, because `PgStore` has its own timeouts for
     /// the password command, for connecting and for the poll.
     async fn poll_once(&self) -> Result<Arc<Snapshot>, StoreError> {
-        let snapshot = self.observer.observe(Depth::Latest).await?;
+        let snapshot = self.observer.take_snapshot(SnapshotDepth::Latest).await?;
         let store = Arc::clone(self.observer.store());
         self.connected
             .send_if_modified(|slot| slot.replace(store).is_none());
@@ -169,9 +177,12 @@ impl Poller {
 }
 
 /// Returns the pause after a failure. It varies randomly, so that consoles do not all reconnect at once.
-fn back_off(earlier_failures: usize) -> Duration {
-    let [.., last] = BACK_OFF;
-    let seconds = BACK_OFF.get(earlier_failures).copied().unwrap_or(last);
+fn back_off_delay(earlier_failures: usize) -> Duration {
+    let [.., last] = BACK_OFF_SECONDS;
+    let seconds = BACK_OFF_SECONDS
+        .get(earlier_failures)
+        .copied()
+        .unwrap_or(last);
     let jitter = 0.8 + fastrand::f64() * 0.4;
     Duration::from_secs(seconds).mul_f64(jitter)
 }
@@ -182,7 +193,10 @@ mod tests {
 
     #[test]
     fn back_off_grows_and_stays() {
-        assert!(back_off(0) < Duration::from_millis(1_300));
-        assert!(back_off(99) >= Duration::from_secs(12) && back_off(99) <= Duration::from_secs(18));
+        assert!(back_off_delay(0) < Duration::from_millis(1_300));
+        assert!(
+            back_off_delay(99) >= Duration::from_secs(12)
+                && back_off_delay(99) <= Duration::from_secs(18)
+        );
     }
 }

@@ -4,30 +4,30 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::inquiry::{Inquiry, look_up};
+use super::inquiry::{SupportCaseData, look_up_support_case_payments};
 use crate::account::Account;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::policy::Context;
 use payments::time::Instant;
 use store::postgres::PgStore;
-use triage::others::Other;
-use triage::refunds::{LeftOut, Refunds};
+use triage::others::AffectedPurchase;
+use triage::refunds::{RefundExclusionReason, RefundSheet};
 use triage::verdict::Cause;
 
 /// The number of purchases that are looked up together, so that they can share one list of charges.
-const AT_ONCE: usize = 50;
+const LOOK_UP_BATCH_SIZE: usize = 50;
 
 /// The result of searching for other customers who were affected by the same cause and may also
 /// need a refund.
-pub enum OtherCustomers {
-    Searched(Vec<Other>),
+pub enum AffectedCustomerSearch {
+    Searched(Vec<AffectedPurchase>),
     /// The search was not possible, for the given reason. Only the requested order is then checked
     /// for refunds.
     NotSearched(String),
 }
 
-impl OtherCustomers {
+impl AffectedCustomerSearch {
     /// Searches for other customers who were affected by the same cause, if the cause is known and
     /// the necessary tables are mapped.
     pub async fn search(
@@ -38,14 +38,14 @@ impl OtherCustomers {
         let Some(cause) = cause.filter(|cause| *cause != Cause::Unknown) else {
             return Ok(Self::NotSearched("the cause is not known".to_owned()));
         };
-        match store.others(cause, since).await {
+        match store.find_orders_with_same_cause(cause, since).await {
             Ok(others) => Ok(Self::Searched(others)),
             Err(StoreError::CannotAnswer { why }) => Ok(Self::NotSearched(why)),
             Err(error) => Err(error),
         }
     }
 
-    pub fn others(&self) -> &[Other] {
+    pub fn affected_customers(&self) -> &[AffectedPurchase] {
         match self {
             Self::Searched(others) => others,
             Self::NotSearched(_) => &[],
@@ -55,17 +55,17 @@ impl OtherCustomers {
 
 /// Checks the purchase `asked` and each purchase in `others` for double charges, and collects the
 /// refunds that are due.
-pub async fn find(
+pub async fn find_due_refunds(
     store: &PgStore,
     providers: &[Arc<Account>],
     context: &Context,
-    others: &[Other],
+    others: &[AffectedPurchase],
     asked: &RecordId,
-) -> Result<Refunds, StoreError> {
-    let mut found = Refunds::default();
+) -> Result<RefundSheet, StoreError> {
+    let mut found = RefundSheet::default();
     for other in others.iter().filter(|other| other.id.is_none()) {
-        found.leave_out(
-            LeftOut::InDoubt,
+        found.exclude_order(
+            RefundExclusionReason::InDoubt,
             other
                 .provider_ref
                 .as_ref()
@@ -77,15 +77,17 @@ pub async fn find(
         .filter_map(|other| other.id.clone())
         .chain([asked.clone()])
         .collect();
-    for some in Vec::from_iter(ids).chunks(AT_ONCE) {
+    for some in Vec::from_iter(ids).chunks(LOOK_UP_BATCH_SIZE) {
         let mut inquiries = Vec::new();
         for id in some {
-            match Inquiry::read(store, std::slice::from_ref(id)).await? {
+            match SupportCaseData::read_for_idempotency_records(store, std::slice::from_ref(id))
+                .await?
+            {
                 Some(inquiry) => inquiries.push(inquiry),
-                None => found.leave_out(LeftOut::InDoubt, id.key.as_str()),
+                None => found.exclude_order(RefundExclusionReason::InDoubt, id.key.as_str()),
             }
         }
-        look_up(
+        look_up_support_case_payments(
             store,
             providers,
             &context.operator,
@@ -94,13 +96,16 @@ pub async fn find(
         )
         .await;
         for inquiry in &inquiries {
-            let (case, mut triage) = inquiry.answer(context);
+            let (case, mut triage) = inquiry.triage_verdict(context);
             // An older, stored look-up would miss a refund that was made since.
-            for order in triage.orders.extract_if(.., |_| !inquiry.was_answered()) {
+            for order in triage
+                .orders
+                .extract_if(.., |_| !inquiry.provider_responded_for_all_keys())
+            {
                 let name = order.order.as_ref().map_or("", |order| order.as_str());
-                found.leave_out(LeftOut::InDoubt, name);
+                found.exclude_order(RefundExclusionReason::InDoubt, name);
             }
-            found.add(&case, &triage);
+            found.add_verdicts(&case, &triage);
         }
     }
     Ok(found)

@@ -4,74 +4,79 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use monitor::store_error::StoreError;
-use payments::calibration::{Calibration, CalibrationReport};
+use payments::calibration::{Calibration, ProviderCalibrationReport};
 use payments::evidence::{Evidence, Observed};
 use payments::ids::{ProviderName, RecordId};
-use rehearsal::crash::{Crash, Survival};
-use rehearsal::history::{History, Operation, Step};
-use rehearsal::look_up::{LookUpResult, Problem, Verdict, judge};
-use rehearsal::report::{Difference, Report, Tally};
-use rehearsal::writes::Scene;
+use rehearsal::crash::{CrashModel, CrashSurvival};
+use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep, SampledPaymentOperation};
+use rehearsal::look_up::{
+    LookUpProblem, RehearsalVerdict, RehearsedLookUpResult, judge_rehearsed_look_up,
+};
+use rehearsal::report::{RehearsalDifference, RehearsalReportBuilder, Report};
+use rehearsal::writes::RecoveryStepRehearsal;
 
-use crate::ask_provider::Basis;
-use crate::calibration::calibrate;
+use crate::ask_provider::EvidenceFreshness;
+use crate::calibration::calibrate_provider;
 use crate::clock;
-use crate::look_up::look_up_records;
+use crate::look_up::look_up_idempotency_records;
 use crate::session::Session;
 
-/// The number of payments that are looked up together, and share the provider's lists.
-const AT_ONCE: usize = 16;
+/// The number of payments that are looked up together, and share the provider's lists of charges.
+const LOOK_UP_BATCH_SIZE: usize = 16;
 
-/// The number of charges that were not found and are then read by their stored id, to say why.
-const EXPLAINED: usize = 3;
+/// The maximum number of missing charges that are read again by their stored id, to explain why they were not found.
+const MAX_MISSING_CHARGES_EXPLAINED: usize = 3;
 
-/// The look-ups of a rehearsal. They do not depend on `[finish]`, so several can be compared with them.
+/// The provider look-ups of a rehearsal, which is a dry run of resumes on completed payments. They do not depend on
+/// `[finish]`, so several versions of that section can be compared with the same look-ups.
 #[derive(Debug, Clone)]
 pub struct Rehearsal {
-    pub history: History,
-    /// One result for each operation of the history that has been looked up.
-    pub results: Vec<LookUpResult>,
-    /// The positions of the operations whose look-up was not calibrated, by the reason.
+    pub history: PaymentHistorySample,
+    /// One result for each sampled payment that has been looked up at the provider.
+    pub results: Vec<RehearsedLookUpResult>,
+    /// The positions of the sampled payments whose provider look-up failed its calibration check, grouped by the
+    /// reason.
     uncalibrated: BTreeMap<String, Vec<usize>>,
 }
 
 impl Rehearsal {
-    /// Samples the history. The session's store must not be used for anything else afterwards.
+    /// Starts a rehearsal by sampling payments that the service completed itself. The session's store must not be used
+    /// for anything else afterwards.
     pub async fn begin(session: &Session) -> Result<Self, StoreError> {
         Ok(Self {
-            history: Box::pin(session.store.history()).await?,
+            history: Box::pin(session.store.sample_service_history()).await?,
             results: Vec::new(),
             uncalibrated: BTreeMap::new(),
         })
     }
 
-    /// A rehearsal of nothing, for a history that could not be read.
-    pub fn without_history(why: &StoreError) -> Self {
+    /// Returns an empty rehearsal, for when the service's completed payments could not be read.
+    pub fn for_unreadable_payment_history(why: &StoreError) -> Self {
         Self {
-            history: History {
+            history: PaymentHistorySample {
                 gaps: vec![format!(
                     "the finished payments, which could not be read: {why}"
                 )],
-                ..History::default()
+                ..PaymentHistorySample::default()
             },
             results: Vec::new(),
             uncalibrated: BTreeMap::new(),
         }
     }
 
-    /// Whether a provider's settings failed their check in any look-up.
-    pub fn is_uncalibrated(&self) -> bool {
+    /// Whether a provider's settings failed their calibration check in any of the rehearsal's look-ups.
+    pub fn has_failed_calibration(&self) -> bool {
         !self.uncalibrated.is_empty()
     }
 
-    /// Looks up the next operations that have no result yet.
-    pub async fn look_up_next(&mut self, session: &Session) -> Result<(), StoreError> {
+    /// Looks up the next batch of sampled payments that have no result yet at the provider.
+    pub async fn look_up_next_batch(&mut self, session: &Session) -> Result<(), StoreError> {
         let first = self.results.len();
         let rest = self.history.operations.get(first..).unwrap_or_default();
-        let Some(operations) = rest.chunks(AT_ONCE).next() else {
+        let Some(operations) = rest.chunks(LOOK_UP_BATCH_SIZE).next() else {
             return Ok(());
         };
-        let found = look_up(session, operations, self.history.crash).await?;
+        let found = look_up_after_simulated_crash(session, operations, self.history.crash).await?;
         for (nth, (result, evidence)) in (first..).zip(found) {
             if let Some(Calibration::Failed { why }) = evidence.and_then(|one| one.calibration())
                 && !result.is_unanswered()
@@ -89,7 +94,7 @@ impl Rehearsal {
             let charges: Vec<_> = charges.collect();
             session
                 .store
-                .add_payments_of_charges(&mut self.history, &charges)
+                .link_payments_by_charge_id(&mut self.history, &charges)
                 .await?;
         }
         Ok(())
@@ -99,29 +104,29 @@ impl Rehearsal {
         let crash = self.history.crash;
         let all = self.history.operations.iter().zip(&mut self.results);
         let missing = all.filter(|(operation, result)| {
-            result.verdict == Verdict::Differs(Problem::NotFound)
+            result.verdict == RehearsalVerdict::Differs(LookUpProblem::NotFound)
                 && operation.detail.record.provider_ref.is_some()
-                && crash.provider_id == Survival::Lost
+                && crash.provider_id == CrashSurvival::Lost
         });
-        for (operation, result) in missing.take(EXPLAINED) {
-            let again = look_up(
+        for (operation, result) in missing.take(MAX_MISSING_CHARGES_EXPLAINED) {
+            let again = look_up_after_simulated_crash(
                 session,
                 slice::from_ref(operation),
-                crash.with_provider_id(),
+                crash.with_charge_id_surviving(),
             )
             .await?;
             for (with_id, _) in again {
-                result.explain(with_id);
+                result.explain_missing_charge(with_id);
             }
         }
         Ok(())
     }
 
-    /// Returns what calibration has learned about each provider that found a charge.
-    pub async fn calibrations(
+    /// Returns the calibration report of each provider that found a charge.
+    pub async fn calibration_reports(
         &self,
         session: &Session,
-    ) -> BTreeMap<ProviderName, CalibrationReport> {
+    ) -> BTreeMap<ProviderName, ProviderCalibrationReport> {
         let mut reports = BTreeMap::new();
         for provider in &session.providers {
             let mut all = self.history.operations.iter().zip(&self.results);
@@ -129,85 +134,96 @@ impl Rehearsal {
                 result.charge.is_some()
                     && operation.detail.record.provider.as_ref() == Some(provider.name())
             }) {
-                let report = Box::pin(calibrate(&session.store, provider.provider())).await;
+                let report =
+                    Box::pin(calibrate_provider(&session.store, provider.provider())).await;
                 reports.insert(provider.name().clone(), report);
             }
         }
         reports
     }
 
-    /// Compares the `[finish]` of a session with the service's rows, and counts the results.
-    pub async fn report(&self, session: &Session) -> Result<Report, StoreError> {
-        let mut tally = Tally::new(&self.history);
+    /// Compares what the session's `[finish]` configuration would write with the rows that the service wrote, and
+    /// counts the results.
+    pub async fn build_report(&self, session: &Session) -> Result<Report, StoreError> {
+        let mut tally = RehearsalReportBuilder::new(&self.history);
         tally.add_look_ups(&self.results, &session.context, clock::now().0);
         for (why, operations) in &self.uncalibrated {
             tally.add_failed_calibration(operations, why);
         }
-        let mistake = session.store.finish_mistake().await?;
+        let mistake = session.store.finish_section_error().await?;
         let charges: Vec<Option<&Observed>> =
             self.results.iter().map(|one| one.charge.as_ref()).collect();
-        for step in Step::ALL {
-            let scene = Scene::new(&self.history, step, &charges);
-            match session.store.planned_step(step, &scene.inputs()).await? {
-                Some(planned) => scene.compare(&planned, &mut tally),
-                None => scene.note_unwritten_step(&mut tally),
+        for step in RehearsedRecoveryStep::ALL {
+            let scene = RecoveryStepRehearsal::new(&self.history, step, &charges);
+            match session
+                .store
+                .preview_recovery_step_writes(step, &scene.resume_sql_function_inputs())
+                .await?
+            {
+                Some(planned) => scene.compare_planned_writes(&planned, &mut tally),
+                None => scene.note_recovery_step_not_enabled(&mut tally),
             }
         }
         if let Some(mistake) = mistake {
-            let difference = Difference {
+            let difference = RehearsalDifference {
                 table: self
                     .history
-                    .main_table()
+                    .payments_or_idempotency_table()
                     .map(|table| table.name.clone())
                     .unwrap_or_default(),
                 column: Some("*".to_owned()),
                 detail: "[finish] cannot be installed, so no payment would be finished.".to_owned(),
                 fix: format!("{mistake}."),
-                step: Some(Step::Adopt),
-                ..Difference::default()
+                step: Some(RehearsedRecoveryStep::Adopt),
+                ..RehearsalDifference::default()
             };
-            tally.differ(0..self.results.len(), difference);
+            tally.add_difference(0..self.results.len(), difference);
         }
         Ok(tally.finish())
     }
 }
 
-/// Makes the look-ups that a resume would make after this crash, and judges them.
-async fn look_up(
+/// Makes the provider look-ups that a resume would make after this simulated crash, and judges their results.
+async fn look_up_after_simulated_crash(
     session: &Session,
-    operations: &[Operation],
-    crash: Crash,
-) -> Result<Vec<(LookUpResult, Option<Evidence>)>, StoreError> {
+    operations: &[SampledPaymentOperation],
+    crash: CrashModel,
+) -> Result<Vec<(RehearsedLookUpResult, Option<Evidence>)>, StoreError> {
     let Session { store, context, .. } = session;
-    store.rewind(operations, crash);
+    store.simulate_crash(operations, crash);
     let ids: Vec<RecordId> = operations
         .iter()
         .map(|one| one.detail.record.id.clone())
         .collect();
-    let crashed = store.facts_of(&ids).await?.into_iter().flatten().collect();
-    let found = Box::pin(look_up_records(
+    let crashed = store
+        .load_records_with_history(&ids)
+        .await?
+        .into_iter()
+        .flatten()
+        .collect();
+    let found = Box::pin(look_up_idempotency_records(
         store,
         &session.providers,
         &context.operator,
         crashed,
-        Basis::Fresh,
+        EvidenceFreshness::Fresh,
     ))
     .await;
-    let judge_one = |operation: &Operation| {
+    let judge_one = |operation: &SampledPaymentOperation| {
         let mut all = found.iter();
         let Some(own) = all.find(|one| one.facts.detail.record.id == operation.detail.record.id)
         else {
             return (
-                LookUpResult::not_asked("its rows no longer exist".to_owned()),
+                RehearsedLookUpResult::look_up_failed("its rows no longer exist".to_owned()),
                 None,
             );
         };
         match &own.evidence {
             Ok(evidence) => (
-                judge(operation, &own.facts.detail, evidence, context),
+                judge_rehearsed_look_up(operation, &own.facts.detail, evidence, context),
                 Some(evidence.clone()),
             ),
-            Err(why) => (LookUpResult::not_asked(why.to_string()), None),
+            Err(why) => (RehearsedLookUpResult::look_up_failed(why.to_string()), None),
         }
     };
     Ok(operations.iter().map(judge_one).collect())

@@ -1,42 +1,45 @@
 //! Gathers an incident report: finds the affected payments, reads them again and looks them up.
 //! Nothing is changed or stored.
 
-use crate::ask_provider::Basis;
+use crate::ask_provider::EvidenceFreshness;
 use std::collections::BTreeSet;
 
-use guard::record_facts::RecordFacts;
-use monitor::report::{Affected, Outcome, RefundOwed, Report, is_resume, widened, work_of};
+use guard::record_facts::RecordWithHistory;
+use monitor::report::{
+    AffectedPayment, AffectedPaymentOutcome, IncidentReport, RefundOwed, group_operator_actions,
+    is_resume_attempt, widen_period_by_margin,
+};
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::evidence::Class;
 use payments::ids::RecordId;
-use payments::live::{FindingKind, Status};
+use payments::live::{FindingKind, LiveReconciliationStatus};
 use payments::query::Window;
 use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
 use triage::verdict::Verdict;
 
-use crate::changes::CHANGES_FAILED;
-use crate::inquiry::{self, Inquiry};
-use crate::look_up::{LookedUp, look_up_records};
+use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
+use crate::inquiry::{self, SupportCaseData};
+use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
 use crate::session::Session;
 
 /// The number of payments that are looked up together.
-const AT_ONCE: usize = 500;
+const LOOK_UP_BATCH_SIZE: usize = 500;
 
-/// A change is listed if it was made at most this long before the incident.
-const CHANGES_BEFORE: Seconds = Seconds(3_600);
+/// A deploy or other change is listed in the report if it was made at most this long before the incident.
+const CHANGE_LOOKBACK_PERIOD: Seconds = Seconds(3_600);
 
 /// The start of the remark that the report could not read the deploys.
-pub const CHANGES_NOT_LISTED: &str = "Deploys and other changes are not listed";
+pub const DEPLOYS_NOT_LISTED_PREFIX: &str = "Deploys and other changes are not listed";
 
-/// The time that a report covers unless another is given.
-pub const DEFAULT_PERIOD: Seconds = Seconds(86_400);
+/// The period that an incident report covers unless another is given.
+pub const DEFAULT_REPORT_PERIOD: Seconds = Seconds(86_400);
 
 /// The incident to report on.
 #[derive(Debug, Clone)]
-pub enum Subject {
+pub enum IncidentReportScope {
     /// The payments that were created or resumed in this time.
     Period(Window),
     /// Like `Period`, but the report starts with the incident that this time contains.
@@ -56,16 +59,19 @@ pub enum ReportError {
     Store(#[from] StoreError),
 }
 
-/// Gathers the report. `snapshot` supplies the results of live reconciliation and the recent changes.
-pub async fn gather(
+/// Gathers the incident report. `snapshot` supplies the results of live reconciliation and the recent deploys and other
+/// changes.
+pub async fn gather_incident_report(
     session: &Session,
-    subject: Subject,
+    subject: IncidentReportScope,
     snapshot: &Snapshot,
-) -> Result<Report, ReportError> {
-    let starts_with_incident = matches!(subject, Subject::IncidentIn(_));
+) -> Result<IncidentReport, ReportError> {
+    let starts_with_incident = matches!(subject, IncidentReportScope::IncidentIn(_));
     let (range, ticket) = match subject {
-        Subject::Period(range) | Subject::IncidentIn(range) => (range, None),
-        Subject::Ticket(ticket) => (
+        IncidentReportScope::Period(range) | IncidentReportScope::IncidentIn(range) => {
+            (range, None)
+        }
+        IncidentReportScope::Ticket(ticket) => (
             Window {
                 from: Instant::UNIX_EPOCH,
                 to: Seconds(86_400).after(snapshot.db_now),
@@ -73,7 +79,7 @@ pub async fn gather(
             Some(ticket),
         ),
     };
-    let mut report = Report {
+    let mut report = IncidentReport {
         environment: session.context.environment.name.clone(),
         ticket,
         range,
@@ -86,7 +92,11 @@ pub async fn gather(
         earlier: Vec::new(),
         limits: Vec::new(),
     };
-    let actions = match session.store.actions(range, report.ticket.as_deref()).await {
+    let actions = match session
+        .store
+        .logged_actions_in_range(range, report.ticket.as_deref())
+        .await
+    {
         Err(StoreError::CannotAnswer { why }) if report.ticket.is_none() => {
             report
                 .limits
@@ -96,10 +106,10 @@ pub async fn gather(
         actions => actions?,
     };
     let concerned = actions.iter().filter(|entry| {
-        is_resume(entry) || (report.ticket.is_some() && entry.action != "acknowledge")
+        is_resume_attempt(entry) || (report.ticket.is_some() && entry.action != "acknowledge")
     });
     let mut ids: BTreeSet<RecordId> = concerned.filter_map(|entry| entry.target.clone()).collect();
-    Box::pin(examine(session, &ids, &mut report)).await?;
+    Box::pin(add_looked_up_payments(session, &ids, &mut report)).await?;
     if let Some(ticket) = &report.ticket {
         let (first, last) = actions
             .first()
@@ -109,36 +119,40 @@ pub async fn gather(
         let from = created.min().unwrap_or(first.at);
         report.range = Window { from, to: last.at };
     }
-    report.work = work_of(actions);
-    let mut open = still_open(session, &mut report).await?;
+    report.work = group_operator_actions(actions);
+    let mut open = still_open_payment_ids(session, &mut report).await?;
     open.retain(|id| ids.insert(id.clone()));
-    Box::pin(examine(session, &open, &mut report)).await?;
-    let incident = report.incident().filter(|_| starts_with_incident);
-    let mut found = findings(snapshot, incident.map(|one| widened(one).from), &mut report);
+    Box::pin(add_looked_up_payments(session, &open, &mut report)).await?;
+    let incident = report.incident_period().filter(|_| starts_with_incident);
+    let mut found = add_reconciliation_findings(
+        snapshot,
+        incident.map(|one| widen_period_by_margin(one).from),
+        &mut report,
+    );
     found.retain(|id| ids.insert(id.clone()));
-    Box::pin(examine(session, &found, &mut report)).await?;
-    Box::pin(add_set_aside(session, &ids, &mut report)).await?;
-    if let Some(incident) = report.incident().filter(|_| starts_with_incident) {
+    Box::pin(add_looked_up_payments(session, &found, &mut report)).await?;
+    Box::pin(add_declined_and_abandoned(session, &ids, &mut report)).await?;
+    if let Some(incident) = report.incident_period().filter(|_| starts_with_incident) {
         report.range.from = incident.from;
     }
     report.payments.sort_by_key(|one| one.record.created_at);
-    add_changes(session, snapshot, &mut report).await;
-    if let Err(warning) = session.store.sees_all_rows().await {
+    add_deploys_and_changes(session, snapshot, &mut report).await;
+    if let Err(warning) = session.store.ensure_all_rows_visible().await {
         report.problems.push(warning.to_string());
     }
     Ok(report)
 }
 
-fn covers(range: Window, at: Instant) -> bool {
+fn window_contains(range: Window, at: Instant) -> bool {
     (range.from..=range.to).contains(&at)
 }
 
 /// Returns the payments of the report's time that are stuck or have an unknown outcome.
-async fn still_open(
+async fn still_open_payment_ids(
     session: &Session,
-    report: &mut Report,
+    report: &mut IncidentReport,
 ) -> Result<BTreeSet<RecordId>, StoreError> {
-    let backlog = session.backlog().await?;
+    let backlog = session.read_unresolved_payments().await?;
     let mut ids = BTreeSet::new();
     let mut outside = BTreeSet::new();
     for answer in [backlog.stuck, backlog.unknown] {
@@ -150,8 +164,8 @@ async fn still_open(
                         .push("There are too many open payments to read them all.".to_owned());
                 }
                 let open = list.records.into_iter();
-                for record in open.filter(|record| !session.awaits_transfer(record)) {
-                    if covers(report.range, record.created_at) {
+                for record in open.filter(|record| !session.is_offline_payment(record)) {
+                    if window_contains(report.range, record.created_at) {
                         ids.insert(record.id);
                     } else {
                         outside.insert(record.id);
@@ -173,41 +187,42 @@ async fn still_open(
     Ok(ids)
 }
 
-/// Adds the declined and abandoned payments of the incident's time, which the lists leave out.
-async fn add_set_aside(
+/// Adds the declined and abandoned payments of the incident's period to the report, because the lists of open payments
+/// leave them out.
+async fn add_declined_and_abandoned(
     session: &Session,
     known: &BTreeSet<RecordId>,
-    report: &mut Report,
+    report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
-    let Some(incident) = report.incident().map(widened) else {
+    let Some(incident) = report.incident_period().map(widen_period_by_margin) else {
         return Ok(());
     };
     let late = session.context.policy.stuck_after.before(report.made_at);
     let is_affected = |record: &Record| {
-        covers(incident, record.created_at)
+        window_contains(incident, record.created_at)
             && record.created_at < late
             && !known.contains(&record.id)
             && !record.lease.is_live(report.made_at)
-            && !session.awaits_transfer(record)
+            && !session.is_offline_payment(record)
     };
     let unfinished = session.store.unfinished_payments().await?.into_iter();
     let ids: BTreeSet<RecordId> = unfinished
         .filter(is_affected)
         .map(|record| record.id)
         .collect();
-    examine(session, &ids, report).await?;
+    add_looked_up_payments(session, &ids, report).await?;
     for one in &mut report.payments {
         one.is_set_aside = ids.contains(&one.record.id);
     }
     Ok(())
 }
 
-/// Adds the findings of live reconciliation in the report's time, and returns their records. With a
-/// `start`, all earlier ones are only listed, however old they are.
-fn findings(
+/// Adds the findings of live reconciliation in the report's period, and returns their idempotency record ids. With a
+/// `start`, all earlier findings are only listed, however old they are.
+fn add_reconciliation_findings(
     snapshot: &Snapshot,
     start: Option<Instant>,
-    report: &mut Report,
+    report: &mut IncidentReport,
 ) -> BTreeSet<RecordId> {
     let listed = Window {
         from: start.map_or(report.range.from, |_| Instant::UNIX_EPOCH),
@@ -216,12 +231,17 @@ fn findings(
     let start = start.map_or(report.range.from, |start| start.max(report.range.from));
     let mut ids = BTreeSet::new();
     for summary in &snapshot.live {
-        let is_compared = summary.status == Status::Compared
+        let is_compared = summary.status == LiveReconciliationStatus::Compared
             && summary.compared.is_some_and(|window| window.from <= start);
         if !is_compared {
             let from = summary.compared.map_or_else(
                 || "none were".to_owned(),
-                |window| format!("only those since {} were", time::stamp(window.from)),
+                |window| {
+                    format!(
+                        "only those since {} were",
+                        time::format_timestamp(window.from)
+                    )
+                },
             );
             report.limits.push(format!(
                 "A charge at {} without a payment row may be missing here, because not all charges of this time were compared with the database ({from}).",
@@ -238,7 +258,7 @@ fn findings(
         for finding in summary
             .findings
             .iter()
-            .filter(|finding| covers(listed, finding.at))
+            .filter(|finding| window_contains(listed, finding.at))
         {
             let sentence = format!(
                 "Charge {} at {}: {}.",
@@ -264,15 +284,18 @@ fn findings(
 }
 
 /// Reads and looks up these payments, and adds them and their refunds to the report.
-async fn examine(
+async fn add_looked_up_payments(
     session: &Session,
     ids: &BTreeSet<RecordId>,
-    report: &mut Report,
+    report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
     let ids: Vec<RecordId> = ids.iter().cloned().collect();
-    for ids in ids.chunks(AT_ONCE) {
+    for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
         let mut records = Vec::new();
-        for (id, facts) in ids.iter().zip(session.store.facts_of(ids).await?) {
+        for (id, facts) in ids
+            .iter()
+            .zip(session.store.load_records_with_history(ids).await?)
+        {
             match facts {
                 Some(facts) => records.push(facts),
                 None => report.problems.push(format!(
@@ -280,23 +303,31 @@ async fn examine(
                 )),
             }
         }
-        let looked_up = look_up_records(
+        let looked_up = look_up_idempotency_records(
             &session.store,
             &session.providers,
             &session.context.operator,
             records,
-            Basis::Saved,
+            EvidenceFreshness::Saved,
         )
         .await;
-        let current: Vec<RecordFacts> = looked_up.into_iter().map(LookedUp::into_current).collect();
+        let current: Vec<RecordWithHistory> = looked_up
+            .into_iter()
+            .map(RecordWithLookUp::into_record_with_latest_look_up)
+            .collect();
         let records: Vec<&Record> = current.iter().map(|facts| &facts.detail.record).collect();
-        let names = session.store.names_of(&records).await?;
+        let names = session.store.customer_details_of_records(&records).await?;
         for (facts, names) in current.into_iter().zip(names) {
             if has_several_charges(&facts) {
-                Box::pin(add_refunds(session, &facts.detail.record.id, report)).await?;
+                Box::pin(add_due_refunds_to_report(
+                    session,
+                    &facts.detail.record.id,
+                    report,
+                ))
+                .await?;
             }
-            let outcome = Outcome::of(&facts, &session.context);
-            report.payments.push(Affected {
+            let outcome = AffectedPaymentOutcome::from_record_and_lookup(&facts, &session.context);
+            report.payments.push(AffectedPayment {
                 record: facts.detail.record,
                 names,
                 outcome,
@@ -307,10 +338,10 @@ async fn examine(
     Ok(())
 }
 
-fn has_several_charges(facts: &RecordFacts) -> bool {
+fn has_several_charges(facts: &RecordWithHistory) -> bool {
     let charges = facts
-        .newest_evidence()
-        .map(|evidence| evidence.deciding_charges());
+        .newest_provider_look_up()
+        .map(|evidence| evidence.charges_for_recovery_decision());
     let charged = charges
         .into_iter()
         .flatten()
@@ -318,17 +349,21 @@ fn has_several_charges(facts: &RecordFacts) -> bool {
     charged.count() > 1
 }
 
-/// Asks the support verdict whether the order of a record was charged twice.
-async fn add_refunds(
+/// Decides, as for a support case, whether the order of an idempotency record was charged twice, and adds the refunds
+/// that are due to the report.
+async fn add_due_refunds_to_report(
     session: &Session,
     id: &RecordId,
-    report: &mut Report,
+    report: &mut IncidentReport,
 ) -> Result<(), StoreError> {
-    let Some(mut inquiry) = Inquiry::read(&session.store, std::slice::from_ref(id)).await? else {
+    let Some(mut inquiry) =
+        SupportCaseData::read_for_idempotency_records(&session.store, std::slice::from_ref(id))
+            .await?
+    else {
         return Ok(());
     };
     let inquiries = std::slice::from_mut(&mut inquiry);
-    inquiry::look_up(
+    inquiry::look_up_support_case_payments(
         &session.store,
         &session.providers,
         &session.context.operator,
@@ -336,8 +371,8 @@ async fn add_refunds(
         &mut Vec::new(),
     )
     .await;
-    let (_, triage) = inquiry.answer(&session.context);
-    for owed in triage.to_refund() {
+    let (_, triage) = inquiry.triage_verdict(&session.context);
+    for owed in triage.charges_to_refund() {
         if report
             .refunds
             .iter()
@@ -352,7 +387,7 @@ async fn add_refunds(
         }
     }
     let is_harmless = matches!(triage.verdict, Verdict::ChargedOnce | Verdict::TwoOrders);
-    if !is_harmless && triage.to_refund().next().is_none() {
+    if !is_harmless && triage.charges_to_refund().next().is_none() {
         report.problems.push(format!(
             "The order of {id} has several charges. Check it with unstuck triage."
         ));
@@ -361,23 +396,29 @@ async fn add_refunds(
 }
 
 /// Adds the deploys and other changes, of the database and of `[changes]`, from an hour before the incident.
-async fn add_changes(session: &Session, snapshot: &Snapshot, report: &mut Report) {
-    if let Some(why) = snapshot.changes.why_not() {
-        report.limits.push(format!("{CHANGES_NOT_LISTED}: {why}"));
+async fn add_deploys_and_changes(
+    session: &Session,
+    snapshot: &Snapshot,
+    report: &mut IncidentReport,
+) {
+    if let Some(why) = snapshot.changes.missing_value_reason() {
+        report
+            .limits
+            .push(format!("{DEPLOYS_NOT_LISTED_PREFIX}: {why}"));
     }
     let failures = snapshot.remarks.iter();
-    let failures = failures.filter(|remark| remark.starts_with(CHANGES_FAILED));
+    let failures = failures.filter(|remark| remark.starts_with(CHANGES_COMMAND_FAILED_PREFIX));
     report.limits.extend(failures.cloned());
-    let Some(incident) = report.incident() else {
+    let Some(incident) = report.incident_period() else {
         return;
     };
     let period = Window {
-        from: CHANGES_BEFORE.before(incident.from),
+        from: CHANGE_LOOKBACK_PERIOD.before(incident.from),
         to: report.range.to,
     };
     let mut changes = session
         .store
-        .changes_since(period.from)
+        .service_changes_since(period.from)
         .await
         .unwrap_or_default();
     for change in snapshot.changes.value().into_iter().flatten() {
@@ -385,7 +426,9 @@ async fn add_changes(session: &Session, snapshot: &Snapshot, report: &mut Report
             changes.push(change.clone());
         }
     }
-    changes.retain(|change| covers(period, change.at) && !monitor::cause::is_routine(change));
+    changes.retain(|change| {
+        window_contains(period, change.at) && !monitor::cause::is_routine_job_run(change)
+    });
     changes.sort_by_key(|change| change.at);
     report.changes = changes;
 }

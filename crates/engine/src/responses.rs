@@ -9,39 +9,39 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use payments::time::{self, Instant, Seconds};
-use pgconnect::Variable;
-use responses::Counts;
-use responses::follow::FollowError;
-use responses::prometheus::{Prometheus, Query, QueryError};
-use responses::tally::{LogOptions, NoCounts};
+use pgconnect::EnvVarReader;
+use responses::HttpResponseCounts;
+use responses::follow::LogFollowError;
+use responses::prometheus::{PrometheusClient, Query, QueryError};
+use responses::tally::{LogOptions, UnusableLogError};
 use secrecy::SecretString;
 use tokio::sync::watch;
 
 use super::clock;
 
 pub use command::CommandError;
-pub use report::{Report, describe};
+pub use report::{ResponseCountsReport, describe_recent_counts};
 
 /// The default time to wait for the first counts of HTTP responses. It is below the ten seconds after
 /// which monitoring systems usually give up.
 pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
 
 /// The pause between two Prometheus queries, and between two runs of a log command that exits.
-const ASK_EVERY: Duration = Duration::from_secs(15);
+const SOURCE_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Response counts are treated as stale when their age exceeds the configured timeout by this much.
-const STALE_AFTER: Seconds = Seconds(30);
+const STALENESS_MARGIN: Seconds = Seconds(30);
 
 /// The settings of the `[responses]` configuration section.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ResponsesConfig {
-    pub source: Source,
+pub struct ResponseCountsConfig {
+    pub source: ResponseCountSource,
     pub timeout: Seconds,
 }
 
 /// The log file, log command or Prometheus server from which HTTP responses are counted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Source {
+pub enum ResponseCountSource {
     File {
         path: PathBuf,
         options: LogOptions,
@@ -58,7 +58,7 @@ pub enum Source {
     },
 }
 
-impl Source {
+impl ResponseCountSource {
     /// Returns the source's name for use in messages. A command's arguments are left out, because
     /// they may contain secrets.
     pub fn name(&self) -> String {
@@ -73,13 +73,13 @@ impl Source {
 /// The reason why no response counts are available. Each message is printed after the name of the
 /// log or server.
 #[derive(Debug, thiserror::Error)]
-pub enum SourceError {
+pub enum ResponseCountError {
     #[error(transparent)]
-    File(#[from] FollowError),
+    File(#[from] LogFollowError),
     #[error(transparent)]
     Command(#[from] CommandError),
     #[error(transparent)]
-    Lines(#[from] NoCounts),
+    Lines(#[from] UnusableLogError),
     #[error(transparent)]
     Prometheus(#[from] QueryError),
     #[error("is still being read")]
@@ -87,36 +87,36 @@ pub enum SourceError {
     #[error(
         "could not be read to its end within {}. Raise `timeout` in [responses], or reduce \
          the amount of data to read",
-        time::spoken(*.0)
+        time::format_duration_for_prose(*.0)
     )]
     Slow(Seconds),
-    #[error("was last read to its end {} ago", time::spoken(*.0))]
+    #[error("was last read to its end {} ago", time::format_duration_for_prose(*.0))]
     Stalled(Seconds),
 }
 
 /// The response counts from one read of the log or of Prometheus, or the error.
-struct Reading {
+struct ResponseCountReading {
     at: Instant,
-    result: Result<Counts, SourceError>,
+    result: Result<HttpResponseCounts, ResponseCountError>,
 }
 
-/// Sends response counts from the background reader to its [`ResponseFeed`]. The reader stops when
+/// Sends response counts from the background reader to its [`HttpResponseCountFeed`]. The reader stops when
 /// the feed is dropped.
-struct Publisher {
+struct ResponseCountPublisher {
     name: String,
-    sender: watch::Sender<Option<Reading>>,
+    sender: watch::Sender<Option<ResponseCountReading>>,
 }
 
-impl Publisher {
-    fn publish(&self, result: Result<Counts, impl Into<SourceError>>) {
-        self.sender.send_replace(Some(Reading {
+impl ResponseCountPublisher {
+    fn publish(&self, result: Result<HttpResponseCounts, impl Into<ResponseCountError>>) {
+        self.sender.send_replace(Some(ResponseCountReading {
             at: clock::now().0,
             result: result.map_err(Into::into),
         }));
     }
 
-    /// Runs the `reader` future until it ends or the [`ResponseFeed`] is dropped.
-    async fn while_needed(&self, reader: impl Future<Output = ()>) {
+    /// Runs the `reader` future until it ends or the [`HttpResponseCountFeed`] is dropped.
+    async fn run_until_feed_dropped(&self, reader: impl Future<Output = ()>) {
         tokio::select! {
             () = self.sender.closed() => {}
             () = reader => {}
@@ -126,28 +126,28 @@ impl Publisher {
 
 /// Provides the latest HTTP response counts, which are read in the background. Dropping it stops
 /// the reader and any log command.
-pub struct ResponseFeed {
+pub struct HttpResponseCountFeed {
     name: String,
     timeout: Seconds,
     started: Instant,
-    latest: watch::Receiver<Option<Reading>>,
+    latest: watch::Receiver<Option<ResponseCountReading>>,
 }
 
-impl ResponseFeed {
-    pub fn start(config: &ResponsesConfig, variable: Variable<'_>) -> Self {
+impl HttpResponseCountFeed {
+    pub fn start(config: &ResponseCountsConfig, variable: EnvVarReader<'_>) -> Self {
         let (sender, latest) = watch::channel(None);
         let name = config.source.name();
-        let publisher = Publisher {
+        let publisher = ResponseCountPublisher {
             name: name.clone(),
             sender,
         };
         let timeout = Duration::from_secs(config.timeout.0);
         match config.source.clone() {
-            Source::File { path, options } => {
+            ResponseCountSource::File { path, options } => {
                 // A thread of its own, because a read from a network file system can hang.
-                std::thread::spawn(move || file::follow(&path, options, &publisher));
+                std::thread::spawn(move || file::follow_log_file(&path, options, &publisher));
             }
-            Source::Command {
+            ResponseCountSource::Command {
                 program,
                 arguments,
                 options,
@@ -159,18 +159,20 @@ impl ResponseFeed {
                     timeout,
                 };
                 tokio::spawn(async move {
-                    publisher.while_needed(command.follow(&publisher)).await;
+                    publisher
+                        .run_until_feed_dropped(command.run_repeatedly(&publisher))
+                        .await;
                 });
             }
-            Source::Prometheus {
+            ResponseCountSource::Prometheus {
                 query,
                 token_variable,
             } => {
-                let server = read_token(token_variable, variable)
-                    .and_then(|token| Prometheus::new(query, token, timeout));
+                let server = read_bearer_token(token_variable, variable)
+                    .and_then(|token| PrometheusClient::new(query, token, timeout));
                 tokio::spawn(async move {
                     publisher
-                        .while_needed(poll_prometheus(server, &publisher))
+                        .run_until_feed_dropped(poll_prometheus(server, &publisher))
                         .await;
                 });
             }
@@ -184,39 +186,41 @@ impl ResponseFeed {
     }
 
     /// Waits until the first response counts arrive or the configured timeout passes.
-    pub async fn wait_for_first(&self) {
+    pub async fn wait_for_first_counts(&self) {
         // The extra second lets a reader report its own, more precise reason for timing out.
         let timeout = Duration::from_secs(self.timeout.0.saturating_add(1));
         let mut latest = self.latest.clone();
-        clock::within(timeout, latest.wait_for(Option::is_some)).await;
+        clock::with_timeout(timeout, latest.wait_for(Option::is_some)).await;
     }
 
     /// Returns the newest response counts, or the reason why there are none.
-    pub fn report(&self) -> Report {
+    pub fn latest_counts(&self) -> ResponseCountsReport {
         let now = clock::now().0;
-        let not_known = |error: &SourceError| Report::NotKnown(format!("{} {error}", self.name));
+        let not_known = |error: &ResponseCountError| {
+            ResponseCountsReport::NotKnown(format!("{} {error}", self.name))
+        };
         let latest = self.latest.borrow();
         let Some(reading) = latest.as_ref() else {
             return not_known(&if time::age(self.started, now) < self.timeout {
-                SourceError::Starting
+                ResponseCountError::Starting
             } else {
-                SourceError::Slow(self.timeout)
+                ResponseCountError::Slow(self.timeout)
             });
         };
         let age = time::age(reading.at, now);
         match &reading.result {
             Err(error) => not_known(error),
-            Ok(_) if age.0 > STALE_AFTER.0.saturating_add(self.timeout.0) => {
-                not_known(&SourceError::Stalled(age))
+            Ok(_) if age.0 > STALENESS_MARGIN.0.saturating_add(self.timeout.0) => {
+                not_known(&ResponseCountError::Stalled(age))
             }
-            Ok(counts) => Report::Known(Box::new(counts.clone())),
+            Ok(counts) => ResponseCountsReport::Known(Box::new(counts.clone())),
         }
     }
 }
 
-fn read_token(
+fn read_bearer_token(
     name: Option<String>,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
 ) -> Result<Option<SecretString>, QueryError> {
     let Some(name) = name else {
         return Ok(None);
@@ -227,13 +231,20 @@ fn read_token(
     }
 }
 
-async fn poll_prometheus(server: Result<Prometheus, QueryError>, publisher: &Publisher) {
+async fn poll_prometheus(
+    server: Result<PrometheusClient, QueryError>,
+    publisher: &ResponseCountPublisher,
+) {
     let server = match server {
         Ok(server) => server,
         Err(error) => return publisher.publish(Err(error)),
     };
     loop {
-        publisher.publish(server.counts(&publisher.name, clock::now().0).await);
-        clock::pause(ASK_EVERY).await;
+        publisher.publish(
+            server
+                .query_response_counts(&publisher.name, clock::now().0)
+                .await,
+        );
+        clock::sleep_for(SOURCE_POLL_INTERVAL).await;
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps the [`ScreenDetails`] of a console current in the background, so that no poll waits for them.
+//! Keeps the [`ConsoleOnlySnapshotData`] of a console current in the background, so that no poll waits for them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,36 +7,40 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
-use monitor::snapshot::{Attention, ScreenDetails, Snapshot};
+use monitor::snapshot::{ConsoleOnlySnapshotData, OperatorAttention, Snapshot};
 use payments::ids::{OrderId, PaymentId};
-use payments::live::SetAside;
+use payments::live::NoRiskPaymentCounts;
 use payments::record::Record;
 use payments::rule::RuleReport;
 use store::postgres::PgStore;
 
-/// The shortest time between two reads.
-const PAUSE: Duration = Duration::from_secs(2);
+/// The shortest time between two background reads of the screen details.
+const MIN_READ_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The parts of a snapshot on which the details depend.
+/// The parts of a snapshot that determine which screen details are read from the database.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Wanted {
-    set_aside: SetAside,
-    /// Each order, with one of its payments.
+struct ScreenDetailsRequest {
+    set_aside: NoRiskPaymentCounts,
+    /// The orders whose details are needed, each with one of its payments.
     orders: BTreeMap<OrderId, Option<PaymentId>>,
 }
 
-pub struct DetailsFeed {
-    wanted: watch::Sender<Wanted>,
-    details: watch::Receiver<Arc<ScreenDetails>>,
+pub struct ScreenDetailsFeed {
+    wanted: watch::Sender<ScreenDetailsRequest>,
+    details: watch::Receiver<Arc<ConsoleOnlySnapshotData>>,
     store: Arc<PgStore>,
 }
 
-impl DetailsFeed {
-    /// Starts the background task. It ends when the feed is dropped.
+impl ScreenDetailsFeed {
+    /// Starts the background task that reads the screen details. The task ends when the feed is dropped.
     pub fn start(store: Arc<PgStore>) -> Self {
-        let (wanted, changes) = watch::channel(Wanted::default());
+        let (wanted, changes) = watch::channel(ScreenDetailsRequest::default());
         let (published, details) = watch::channel(Arc::default());
-        tokio::spawn(keep_current(Arc::clone(&store), changes, published));
+        tokio::spawn(refresh_details_on_change(
+            Arc::clone(&store),
+            changes,
+            published,
+        ));
         Self {
             wanted,
             details,
@@ -44,64 +48,68 @@ impl DetailsFeed {
         }
     }
 
-    pub fn watcher(&self) -> watch::Receiver<Arc<ScreenDetails>> {
+    pub fn subscribe(&self) -> watch::Receiver<Arc<ConsoleOnlySnapshotData>> {
         self.details.clone()
     }
 
-    pub fn add_to(&self, snapshot: &mut Snapshot) {
+    pub fn add_to_snapshot(&self, snapshot: &mut Snapshot) {
         snapshot.details = Arc::clone(&self.details.borrow());
-        if self.store.attention() == Attention::Distant {
+        if self.store.user_attention_level() == OperatorAttention::Distant {
             return;
         }
         let lists = [&snapshot.stuck, &snapshot.unknown];
         let listed = lists.into_iter().filter_map(|list| list.value()).flatten();
-        let violations = snapshot.rules.iter().flat_map(RuleReport::breaches);
+        let violations = snapshot.rules.iter().flat_map(RuleReport::violations);
         let of_violations =
             violations.filter_map(|one| Some((one.order.clone()?, one.payment.clone())));
-        let wanted = Wanted {
+        let wanted = ScreenDetailsRequest {
             set_aside: snapshot.set_aside.clone().unwrap_or_default(),
-            orders: listed.filter_map(order_of).chain(of_violations).collect(),
+            orders: listed
+                .filter_map(order_and_payment_ids)
+                .chain(of_violations)
+                .collect(),
         };
         self.wanted
             .send_if_modified(|known| std::mem::replace(known, wanted) != *known);
     }
 }
 
-fn order_of(record: &Record) -> Option<(OrderId, Option<PaymentId>)> {
+fn order_and_payment_ids(record: &Record) -> Option<(OrderId, Option<PaymentId>)> {
     Some((record.order.clone()?, record.payment.clone()))
 }
 
-/// A read that fails leaves the details as they are, and is repeated after the next change.
-async fn keep_current(
+/// Reads the details whenever the request for them changes. A read that fails leaves the details as they are, and is
+/// repeated after the next change.
+async fn refresh_details_on_change(
     store: Arc<PgStore>,
-    mut changes: watch::Receiver<Wanted>,
-    published: watch::Sender<Arc<ScreenDetails>>,
+    mut changes: watch::Receiver<ScreenDetailsRequest>,
+    published: watch::Sender<Arc<ConsoleOnlySnapshotData>>,
 ) {
-    let mut details = ScreenDetails::default();
-    let mut listed = SetAside::default();
+    let mut details = ConsoleOnlySnapshotData::default();
+    let mut listed = NoRiskPaymentCounts::default();
     while changes.changed().await.is_ok() {
-        let Wanted {
+        let ScreenDetailsRequest {
             set_aside,
             mut orders,
         } = changes.borrow_and_update().clone();
         if set_aside != listed
-            && let Ok(payments) = Box::pin(store.set_aside_payments()).await
+            && let Ok(payments) = Box::pin(store.open_payments_not_at_risk()).await
         {
             (details.set_aside, listed) = (payments, set_aside);
         }
-        orders.extend(details.set_aside.iter().filter_map(order_of));
+        orders.extend(details.set_aside.iter().filter_map(order_and_payment_ids));
         details.orders.retain(|order, _| orders.contains_key(order));
         orders.retain(|order, _| !details.orders.contains_key(order));
         let ids: Vec<_> = orders
             .iter()
             .map(|(order, payment)| (payment.as_ref(), Some(order)))
             .collect();
-        if let Ok(names) = Box::pin(store.names(&ids)).await {
+        if let Ok(names) = Box::pin(store.customer_details_by_ids(&ids)).await {
             details.orders.extend(orders.into_keys().zip(names));
         }
         if **published.borrow() != details {
             published.send_replace(Arc::new(details.clone()));
         }
-        clock::pause(PAUSE).await;
+        clock::sleep_for(MIN_READ_INTERVAL).await;
     }
 }

@@ -3,45 +3,45 @@
 use std::sync::Arc;
 
 use crate::account::Account;
-use crate::ask_provider::Basis;
+use crate::ask_provider::EvidenceFreshness;
 use crate::clock;
-use crate::executor::{EvidenceStorage, stored_copy};
-use crate::look_up::{LookedUp, look_up_records};
-use crate::observer::{Depth, Observer};
+use crate::executor::{EvidenceStorage, find_stored_look_up};
+use crate::look_up::{RecordWithLookUp, look_up_idempotency_records};
+use crate::observer::{Observer, SnapshotDepth};
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Armed, OperatorInput, Refused, draw};
-use guard::record_facts::RecordFacts;
-use guard::saved_plan::{Origin, Status, StepResult};
-use guard::server::ServerFacts;
-use monitor::backlog::Backlog;
+use guard::plan::{Armed, OperatorInput, StepRefusal, make_plan};
+use guard::record_facts::RecordWithHistory;
+use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
+use guard::server::DatabaseServerInfo;
+use monitor::backlog::UnresolvedPaymentBacklog;
 use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::RecordId;
-use payments::live::is_offline;
+use payments::live::is_offline_payment_method;
 use payments::policy::Context;
 use payments::record::Record;
 use store::postgres::PgStore;
 use tokio::sync::watch;
 
-/// The number of look-ups that are stored in one round trip.
-const STORED_AT_ONCE: usize = 100;
+/// The number of provider look-ups that are stored in one database round trip.
+const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
 
-/// The database, the providers and the operator of a plan.
+/// The database, the payment providers and the operator with which a plan is made and carried out.
 pub struct Session {
     pub store: Arc<PgStore>,
     pub context: Context,
-    pub server: ServerFacts,
+    pub server: DatabaseServerInfo,
     /// Whether the operator has asked the run to stop.
     interrupted: watch::Sender<bool>,
     pub(crate) providers: Vec<Arc<Account>>,
 }
 
-/// An error that stopped the work on one record before anything was changed.
+/// An error that stopped the work on one idempotency record before anything was changed.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum Stopped {
+pub enum RecordError {
     #[error(transparent)]
-    Refused(#[from] Refused),
+    Refused(#[from] StepRefusal),
     #[error("The record could not be read: {0}.")]
     Store(#[from] StoreError),
     #[error(
@@ -52,21 +52,23 @@ pub enum Stopped {
     LookUp(String),
 }
 
-impl From<Stopped> for StepResult {
-    fn from(why: Stopped) -> Self {
+impl From<RecordError> for PlanStepResult {
+    fn from(why: RecordError) -> Self {
         let status = match why {
-            Stopped::Store(_) => Status::NotKnown,
-            Stopped::Refused(_) | Stopped::NoRecord(_) | Stopped::LookUp(_) => Status::Skipped,
+            RecordError::Store(_) => PlanStepStatus::NotKnown,
+            RecordError::Refused(_) | RecordError::NoRecord(_) | RecordError::LookUp(_) => {
+                PlanStepStatus::Skipped
+            }
         };
         Self::new(status, why.to_string())
     }
 }
 
-/// A record as it was read after a look-up, and the result of that look-up.
-pub type Answered = Result<(RecordFacts, Evidence), Stopped>;
+/// An idempotency record as it was read after a provider look-up, and the result of that look-up.
+pub type RecordLookUpResult = Result<(RecordWithHistory, Evidence), RecordError>;
 
 /// Returns true if a look-up was sent and the provider did not answer it.
-pub fn is_unanswered(answer: &Answered) -> bool {
+pub fn is_provider_unreachable(answer: &RecordLookUpResult) -> bool {
     answer
         .as_ref()
         .is_ok_and(|(_, evidence)| matches!(evidence.outcome, LookupOutcome::Unreachable { .. }))
@@ -79,7 +81,7 @@ impl Session {
         providers: Vec<Arc<Account>>,
         context: Context,
     ) -> Result<Self, StoreError> {
-        let server = store.inspected().await?;
+        let server = store.get_or_load_server_info().await?;
         let context = Context {
             role: server.role.clone(),
             ..context
@@ -94,21 +96,25 @@ impl Session {
     }
 
     /// Reads every stuck record and every payment with an unknown outcome.
-    pub async fn backlog(&self) -> Result<Backlog, StoreError> {
+    pub async fn read_unresolved_payments(&self) -> Result<UnresolvedPaymentBacklog, StoreError> {
         let observer = Observer::without_sources(Arc::clone(&self.store));
-        let snapshot = Box::pin(observer.observe(Depth::AllRows)).await?;
-        Ok(Backlog::of(&snapshot, self.context.policy.stuck_after))
+        let snapshot = Box::pin(observer.take_snapshot(SnapshotDepth::AllRows)).await?;
+        Ok(UnresolvedPaymentBacklog::from_snapshot(
+            &snapshot,
+            self.context.policy.stuck_after,
+        ))
     }
 
     /// Returns true if the payment uses an offline method, such as bank transfer or cash, so there
     /// is no provider to ask.
-    pub fn awaits_transfer(&self, record: &Record) -> bool {
+    pub fn is_offline_payment(&self, record: &Record) -> bool {
         record.provider.as_ref().is_some_and(|method| {
-            !self.context.terms.contains_key(method) && is_offline(&method.as_str().to_lowercase())
+            !self.context.terms.contains_key(method)
+                && is_offline_payment_method(&method.as_str().to_lowercase())
         })
     }
 
-    /// Kills the command of `[finish]` if it is running, and stops the run after its current batch.
+    /// Kills the team's `[finish]` command if it is running, and stops the plan's run after its current batch.
     pub fn interrupt(&self) {
         self.interrupted.send_replace(true);
     }
@@ -117,8 +123,8 @@ impl Session {
         *self.interrupted.borrow()
     }
 
-    /// Ends once [`Self::interrupt`] has been called.
-    pub async fn interruption(&self) {
+    /// Waits until [`Self::interrupt`] has been called.
+    pub async fn wait_for_interrupt(&self) {
         // The sender lives as long as the session.
         let _ = self
             .interrupted
@@ -127,51 +133,54 @@ impl Session {
             .await;
     }
 
-    pub fn origin(&self) -> Origin {
-        Origin::new(&self.server.database, &self.context)
+    pub fn plan_origin(&self) -> PlanOrigin {
+        PlanOrigin::new(&self.server.database, &self.context)
     }
 
     /// Returns the reason why the connected database user cannot resume payments, or `None` if it
     /// can.
-    pub fn why_no_resume(&self) -> Option<&String> {
+    pub fn resume_unavailable_reason(&self) -> Option<&String> {
         let closed = self.server.closed.get(&Request::Resume);
         self.server.read_only.as_ref().or(closed)
     }
 
-    pub async fn read(&self, id: &RecordId) -> Result<RecordFacts, Stopped> {
-        let facts = self.store.record_facts(id).await?;
-        facts.ok_or_else(|| Stopped::NoRecord(id.clone()))
+    pub async fn read_record(&self, id: &RecordId) -> Result<RecordWithHistory, RecordError> {
+        let facts = self.store.load_record_with_history(id).await?;
+        facts.ok_or_else(|| RecordError::NoRecord(id.clone()))
     }
 
     /// Reads several records, and returns them in the same order.
-    pub async fn read_many(&self, ids: &[RecordId]) -> Vec<Result<RecordFacts, Stopped>> {
-        match self.store.facts_of(ids).await {
+    pub async fn read_records(
+        &self,
+        ids: &[RecordId],
+    ) -> Vec<Result<RecordWithHistory, RecordError>> {
+        match self.store.load_records_with_history(ids).await {
             Ok(all) => all
                 .into_iter()
                 .zip(ids)
-                .map(|(facts, id)| facts.ok_or_else(|| Stopped::NoRecord(id.clone())))
+                .map(|(facts, id)| facts.ok_or_else(|| RecordError::NoRecord(id.clone())))
                 .collect(),
             Err(error) => vec![Err(error.into()); ids.len()],
         }
     }
 
-    fn arm_look_up(&self, facts: &RecordFacts) -> Result<Armed, Refused> {
+    fn authorise_look_up(&self, facts: &RecordWithHistory) -> Result<Armed, StepRefusal> {
         let now = clock::now();
-        let plan = draw(Request::LookUp, facts, &self.context, now)?;
-        plan.arm(facts, &OperatorInput::default(), &self.context, now)
+        let plan = make_plan(Request::LookUp, facts, &self.context, now)?;
+        plan.authorise(facts, &OperatorInput::default(), &self.context, now)
     }
 
-    /// Looks up several records together, and returns the results in the same order.
-    pub async fn look_up_many(
+    /// Looks up several idempotency records at their providers together, and returns the results in the same order.
+    pub async fn look_up_at_providers(
         &self,
-        records: Vec<RecordFacts>,
+        records: Vec<RecordWithHistory>,
         storage: EvidenceStorage,
-        basis: Basis,
-    ) -> Vec<Answered> {
+        basis: EvidenceFreshness,
+    ) -> Vec<RecordLookUpResult> {
         if let [only] = records.as_slice() {
-            return vec![Box::pin(self.look_up_with_intent(only, storage)).await];
+            return vec![Box::pin(self.look_up_single_record(only, storage)).await];
         }
-        let looked_up = look_up_records(
+        let looked_up = look_up_idempotency_records(
             &self.store,
             &self.providers,
             &self.context.operator,
@@ -179,30 +188,30 @@ impl Session {
             basis,
         )
         .await;
-        let answered = |LookedUp { facts, evidence }| {
+        let answered = |RecordWithLookUp { facts, evidence }| {
             Ok((
                 facts,
-                evidence.map_err(|why| Stopped::LookUp(format!("Nothing was sent: {why}")))?,
+                evidence.map_err(|why| RecordError::LookUp(format!("Nothing was sent: {why}")))?,
             ))
         };
-        let mut all: Vec<Answered> = looked_up.into_iter().map(answered).collect();
+        let mut all: Vec<RecordLookUpResult> = looked_up.into_iter().map(answered).collect();
         if storage == EvidenceStorage::Database {
-            for some in all.chunks_mut(STORED_AT_ONCE) {
+            for some in all.chunks_mut(LOOK_UP_STORE_BATCH_SIZE) {
                 self.store_look_ups(some).await;
             }
         }
         all
     }
 
-    /// Stores look-ups, and replaces each record by the one that is read afterwards.
-    async fn store_look_ups(&self, all: &mut [Answered]) {
+    /// Stores the results of provider look-ups, and replaces each idempotency record by a copy that is read afterwards.
+    async fn store_look_ups(&self, all: &mut [RecordLookUpResult]) {
         let mut pending = Vec::new();
         let mut armed = Vec::new();
         for slot in all {
             let Ok((facts, evidence)) = slot else {
                 continue;
             };
-            match self.arm_look_up(facts) {
+            match self.authorise_look_up(facts) {
                 Ok(look_up) => {
                     armed.push(look_up);
                     pending.push((facts.detail.record.id.clone(), evidence.clone(), slot));
@@ -215,38 +224,38 @@ impl Session {
         }
         let evidence = pending.iter().map(|(_, evidence, _)| evidence);
         let look_ups: Vec<_> = armed.into_iter().zip(evidence).collect();
-        let stored = self.store.keep_many(look_ups).await;
+        let stored = self.store.store_lookup_results(look_ups).await;
         let stored = stored.unwrap_or_else(|error| vec![Err(format!("{error}.")); pending.len()]);
         let ids: Vec<RecordId> = pending.iter().map(|(id, ..)| id.clone()).collect();
-        let after = self.read_many(&ids).await;
+        let after = self.read_records(&ids).await;
         for (((_, evidence, slot), stored), after) in pending.into_iter().zip(stored).zip(after) {
-            *slot = stored.map_err(Stopped::LookUp).and(after).map(|after| {
-                let evidence = stored_copy(&after, &evidence).unwrap_or(evidence);
+            *slot = stored.map_err(RecordError::LookUp).and(after).map(|after| {
+                let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);
                 (after, evidence)
             });
         }
     }
 
-    /// Looks up a group of one. The audit log shows that as an intent and an outcome, and each look-up
-    /// of a larger group as one event.
-    async fn look_up_with_intent(
+    /// Looks up a single record. The audit log shows a single look-up as an intent and an outcome, and each look-up of
+    /// a larger group as one event.
+    async fn look_up_single_record(
         &self,
-        facts: &RecordFacts,
+        facts: &RecordWithHistory,
         storage: EvidenceStorage,
-    ) -> Result<(RecordFacts, Evidence), Stopped> {
-        let armed = self.arm_look_up(facts)?;
+    ) -> Result<(RecordWithHistory, Evidence), RecordError> {
+        let armed = self.authorise_look_up(facts)?;
         let evidence = match self.execute_look_up(armed, storage).await {
             (Outcome::Done { .. }, Some(evidence)) => evidence,
             (Outcome::Done { .. }, None) => {
-                return Err(Stopped::LookUp("It returned no result.".to_owned()));
+                return Err(RecordError::LookUp("It returned no result.".to_owned()));
             }
             (
                 Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. },
                 _,
-            ) => return Err(Stopped::LookUp(why)),
+            ) => return Err(RecordError::LookUp(why)),
         };
-        let after = self.read(&facts.detail.record.id).await?;
-        let evidence = stored_copy(&after, &evidence).unwrap_or(evidence);
+        let after = self.read_record(&facts.detail.record.id).await?;
+        let evidence = find_stored_look_up(&after, &evidence).unwrap_or(evidence);
         Ok((after, evidence))
     }
 }

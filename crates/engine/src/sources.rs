@@ -1,48 +1,52 @@
 //! The data sources outside the database whose results are added to each snapshot.
 
-use super::changes::ChangeFeed;
-use super::live::Feed;
-use super::responses::ResponseFeed;
+use super::changes::DeployChangeFeed;
+use super::live::ReconciliationFeed;
+use super::responses::HttpResponseCountFeed;
 use monitor::snapshot::Snapshot;
-use payments::live::UnfinishedWindow;
+use payments::live::PartialReconciliationPolicy;
 
 /// The data sources outside the database. Each is read in the background, so a slow source never
 /// delays a poll.
 #[derive(Default)]
-pub struct Sources {
+pub struct ExternalDataSources {
     /// The results of live reconciliation with each provider.
-    pub live: Feed,
+    pub live: ReconciliationFeed,
     /// Deploys and other changes, from the command in `[changes]`.
-    pub changes: Option<ChangeFeed>,
+    pub changes: Option<DeployChangeFeed>,
     /// The counts of HTTP 409 and 422 responses, from the access log or Prometheus server
     /// configured in `[responses]`.
-    pub responses: Option<ResponseFeed>,
+    pub responses: Option<HttpResponseCountFeed>,
 }
 
-impl Sources {
+impl ExternalDataSources {
     /// Waits until the recent changes and the HTTP response counts have each been read once.
-    pub(super) async fn wait_for_logs(&self) {
+    pub(super) async fn wait_for_first_log_reads(&self) {
         let changes = async {
             if let Some(feed) = &self.changes {
-                feed.wait_for_first().await;
+                feed.wait_for_first_run().await;
             }
         };
         let responses = async {
             if let Some(feed) = &self.responses {
-                feed.wait_for_first().await;
+                feed.wait_for_first_counts().await;
             }
         };
         tokio::join!(changes, responses);
     }
 
     /// Adds the newest result of every source to a snapshot.
-    pub(super) fn add_to(&self, snapshot: &mut Snapshot, unfinished: UnfinishedWindow) {
+    pub(super) fn add_to_snapshot(
+        &self,
+        snapshot: &mut Snapshot,
+        unfinished: PartialReconciliationPolicy,
+    ) {
         if let Some(feed) = &self.changes {
-            feed.add_to(snapshot);
+            feed.add_changes_to_snapshot(snapshot);
         }
         if let Some(feed) = &self.responses {
-            feed.report().add_to(snapshot);
+            feed.latest_counts().add_counts_to_snapshot(snapshot);
         }
-        self.live.add_to(snapshot, unfinished);
+        self.live.add_results_to_snapshot(snapshot, unfinished);
     }
 }

@@ -1,7 +1,7 @@
 //! Looks up the open payments in the background, so that the first screen can say what happened
 //! to their money. The results are kept in memory, and no change is ever based on them.
 
-use crate::ask_provider::Basis;
+use crate::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -10,54 +10,58 @@ use tokio::sync::watch;
 
 use crate::account::Account;
 use crate::clock;
-use crate::look_up::look_up_records;
+use crate::look_up::look_up_idempotency_records;
 use guard::payment_state::PaymentState;
-use monitor::cause::{records_at, unresolved_positions};
-use monitor::snapshot::{Attention, Snapshot};
-use monitor::survey::{Survey, Surveyed};
+use monitor::cause::{unresolved_record_positions, unresolved_records_at_positions};
+use monitor::snapshot::{OperatorAttention, Snapshot};
+use monitor::survey::{BackgroundProviderLookups, PaymentLookupSummary};
 use payments::ids::{RecordId, Target};
-use payments::live::Status;
+use payments::live::LiveReconciliationStatus;
 use payments::policy::Context;
 use payments::query::Window;
 use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
 use store::postgres::PgStore;
 
-/// The size of the first batch, which is small so that its result comes soon, and of the largest.
-const FIRST_BATCH: usize = 50;
-const LARGEST_BATCH: usize = 400;
+/// The size of the first batch of background provider look-ups. It is small so that its result comes soon.
+const FIRST_BATCH_SIZE: usize = 50;
+const MAX_BATCH_SIZE: usize = 400;
 
-/// The shortest time until a payment is looked up again, with and without a final answer. It grows
-/// to a tenth of the payment's age, up to [`LONGEST_WAIT`].
-const FINAL_WAIT: Seconds = Seconds(300);
-const OPEN_WAIT: Seconds = Seconds(30);
-const LONGEST_WAIT: Seconds = Seconds(6 * 3_600);
+/// The shortest time until a payment with a final answer is looked up again; `OPEN_RESULT_RECHECK_DELAY` applies
+/// without a final answer. The time grows to a tenth of the payment's age, up to [`MAX_RECHECK_DELAY`].
+const FINAL_RESULT_RECHECK_DELAY: Seconds = Seconds(300);
+const OPEN_RESULT_RECHECK_DELAY: Seconds = Seconds(30);
+const MAX_RECHECK_DELAY: Seconds = Seconds(6 * 3_600);
 
-/// After a batch of repeated look-ups, the next one waits this many times as long as it took.
-const REST_AFTER_REPEATS: u32 = 10;
+/// After a batch of repeated provider look-ups, the pause before the next batch is this many times the batch's
+/// duration.
+const RECHECK_PAUSE_FACTOR: u32 = 10;
 
-/// An incident is at most this old, and may have begun this long before its oldest stuck payment.
-const LONGEST_INCIDENT: Seconds = Seconds(86_400);
-const INCIDENT_LEAD: Seconds = Seconds(900);
+/// The maximum age of an incident. `INCIDENT_TIME_MARGIN` is how long before its oldest stuck payment an incident may
+/// have begun.
+const MAX_INCIDENT_AGE: Seconds = Seconds(86_400);
+const INCIDENT_TIME_MARGIN: Seconds = Seconds(900);
 
-/// The pause when nothing is due, or after the database has failed.
-const IDLE: Duration = Duration::from_secs(5);
+/// The pause when no provider look-up is due, or after a database error.
+const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 
-/// Hands the open payments of each snapshot to the background task, and its results back.
-pub struct SurveyFeed {
+/// Passes the open payments of each snapshot to the background task that looks them up at their providers, and returns
+/// the task's results.
+pub struct BackgroundLookUpFeed {
     wanted: watch::Sender<Vec<Target>>,
-    results: watch::Receiver<Arc<Survey>>,
+    results: watch::Receiver<Arc<BackgroundProviderLookups>>,
     store: Arc<PgStore>,
     /// The creation times of the oldest and the newest payment that was seen stuck.
     incident: Mutex<Option<Window>>,
 }
 
-impl SurveyFeed {
-    /// Starts the background task. It ends when the feed is dropped.
+impl BackgroundLookUpFeed {
+    /// Starts the background task that looks up open payments at their providers. The task ends when the feed is
+    /// dropped.
     pub fn start(store: Arc<PgStore>, providers: Vec<Arc<Account>>, context: Context) -> Self {
         let (wanted, open) = watch::channel(Vec::new());
         let (published, results) = watch::channel(Arc::default());
-        let surveyor = Surveyor {
+        let surveyor = BackgroundLookUpTask {
             store: Arc::clone(&store),
             providers,
             context,
@@ -73,24 +77,24 @@ impl SurveyFeed {
         }
     }
 
-    pub fn watcher(&self) -> watch::Receiver<Arc<Survey>> {
+    pub fn subscribe(&self) -> watch::Receiver<Arc<BackgroundProviderLookups>> {
         self.results.clone()
     }
 
-    pub fn add_to(&self, snapshot: &mut Snapshot) {
+    pub fn add_to_snapshot(&self, snapshot: &mut Snapshot) {
         // Until live reconciliation has a first result, the lists may be full of abandoned checkouts.
         let is_ready = snapshot
             .live
             .iter()
-            .all(|one| one.status != Status::NotStarted);
-        if is_ready && self.store.attention() != Attention::Distant {
-            let positions = unresolved_positions(snapshot, self.store.policy().stuck_after);
-            let mut open = records_at(snapshot, &positions);
-            let incident = self.incident(&open, snapshot.db_now);
+            .all(|one| one.status != LiveReconciliationStatus::NotStarted);
+        if is_ready && self.store.user_attention_level() != OperatorAttention::Distant {
+            let positions = unresolved_record_positions(snapshot, self.store.policy().stuck_after);
+            let mut open = unresolved_records_at_positions(snapshot, &positions);
+            let incident = self.extend_incident_window(&open, snapshot.db_now);
             // A shop always has abandoned checkouts, so only those of the incident are looked up.
             open.extend(snapshot.details.set_aside.iter().filter(|record| {
                 incident.is_some_and(|Window { from, to }| {
-                    (INCIDENT_LEAD.before(from)..=INCIDENT_LEAD.after(to))
+                    (INCIDENT_TIME_MARGIN.before(from)..=INCIDENT_TIME_MARGIN.after(to))
                         .contains(&record.created_at)
                 })
             }));
@@ -99,20 +103,20 @@ impl SurveyFeed {
             let found: HashSet<&RecordId> =
                 findings.filter_map(|one| one.record.as_ref()).collect();
             open.sort_by_key(|record| found.contains(&record.id));
-            let open: Vec<Target> = open.into_iter().map(Record::target).collect();
+            let open: Vec<Target> = open.into_iter().map(Record::id_and_version).collect();
             self.wanted
                 .send_if_modified(|wanted| std::mem::replace(wanted, open) != *wanted);
         }
         snapshot.survey = Some(Arc::clone(&self.results.borrow()));
     }
 
-    /// Widens the time of the incident by these stuck payments, and returns it.
-    fn incident(&self, stuck: &[&Record], now: Instant) -> Option<Window> {
+    /// Extends the incident's time window to cover these stuck payments, and returns the window.
+    fn extend_incident_window(&self, stuck: &[&Record], now: Instant) -> Option<Window> {
         let mut incident = self.incident.lock().unwrap_or_else(PoisonError::into_inner);
         let known = incident.iter().flat_map(|known| [known.from, known.to]);
         let times = stuck.iter().map(|record| record.created_at).chain(known);
         let recent: Vec<Instant> = times
-            .filter(|at| LONGEST_INCIDENT.after(*at) > now)
+            .filter(|at| MAX_INCIDENT_AGE.after(*at) > now)
             .collect();
         let ends = recent.iter().min().zip(recent.iter().max());
         *incident = ends.map(|(&from, &to)| Window { from, to });
@@ -120,18 +124,18 @@ impl SurveyFeed {
     }
 }
 
-struct Surveyor {
+struct BackgroundLookUpTask {
     store: Arc<PgStore>,
     providers: Vec<Arc<Account>>,
     context: Context,
-    published: watch::Sender<Arc<Survey>>,
-    /// Each result, with the time at which its payment is looked up again.
-    known: BTreeMap<RecordId, (Surveyed, Instant)>,
+    published: watch::Sender<Arc<BackgroundProviderLookups>>,
+    /// The provider look-up result of each payment, with the time at which that payment is looked up again.
+    known: BTreeMap<RecordId, (PaymentLookupSummary, Instant)>,
 }
 
-impl Surveyor {
+impl BackgroundLookUpTask {
     async fn run(mut self, mut wanted: watch::Receiver<Vec<Target>>) {
-        let mut size = FIRST_BATCH;
+        let mut size = FIRST_BATCH_SIZE;
         let mut repeats_from = clock::now().0;
         while wanted.has_changed().is_ok() {
             let open = wanted.borrow_and_update().clone();
@@ -155,39 +159,40 @@ impl Surveyor {
             let batch: Vec<Target> = new.into_iter().take(size).cloned().collect();
             let elapsed = clock::stopwatch();
             if batch.is_empty() {
-                size = FIRST_BATCH;
-                clock::within(IDLE, wanted.changed()).await;
-            } else if Box::pin(self.look_up(&batch)).await.is_none() {
-                clock::pause(IDLE).await;
+                size = FIRST_BATCH_SIZE;
+                clock::with_timeout(IDLE_SLEEP_DURATION, wanted.changed()).await;
+            } else if Box::pin(self.look_up_and_publish(&batch)).await.is_none() {
+                clock::sleep_for(IDLE_SLEEP_DURATION).await;
             } else if is_repeat {
                 repeats_from =
-                    Seconds((elapsed() * REST_AFTER_REPEATS).as_secs()).after(clock::now().0);
+                    Seconds((elapsed() * RECHECK_PAUSE_FACTOR).as_secs()).after(clock::now().0);
             } else {
-                size = size.saturating_mul(4).min(LARGEST_BATCH);
+                size = size.saturating_mul(4).min(MAX_BATCH_SIZE);
             }
         }
     }
 
-    /// Looks up these payments and publishes the results. Returns `None` if they could not be read.
-    async fn look_up(&mut self, targets: &[Target]) -> Option<()> {
+    /// Looks up these payments at their providers and publishes the results. Returns `None` if the payments could not
+    /// be read from the database.
+    async fn look_up_and_publish(&mut self, targets: &[Target]) -> Option<()> {
         let ids: Vec<RecordId> = targets.iter().map(|target| target.id.clone()).collect();
-        let read = self.store.facts_of(&ids).await.ok()?;
+        let read = self.store.load_records_with_history(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
-        let looked_up = look_up_records(
+        let looked_up = look_up_idempotency_records(
             &self.store,
             &self.providers,
             &self.context.operator,
             records,
-            Basis::Saved,
+            EvidenceFreshness::Saved,
         )
         .await;
         let now = clock::now().0;
         let mut results = BTreeMap::new();
         for facts in looked_up
             .into_iter()
-            .map(crate::look_up::LookedUp::into_current)
+            .map(crate::look_up::RecordWithLookUp::into_record_with_latest_look_up)
         {
-            if let Some(result) = Surveyed::of(&facts, &self.context) {
+            if let Some(result) = PaymentLookupSummary::from_newest_lookup(&facts, &self.context) {
                 results.insert(
                     result.id.clone(),
                     (result, age(facts.detail.record.created_at, now)),
@@ -199,25 +204,26 @@ impl Surveyor {
             let result = results
                 .remove(&target.id)
                 .filter(|(result, _)| result.version == target.version);
-            let (result, age) = result.unwrap_or_else(|| (not_known(target, now), Seconds(0)));
+            let (result, age) =
+                result.unwrap_or_else(|| (unknown_state_result(target, now), Seconds(0)));
             let least = if result.is_finishable {
-                FINAL_WAIT
+                FINAL_RESULT_RECHECK_DELAY
             } else {
-                OPEN_WAIT
+                OPEN_RESULT_RECHECK_DELAY
             };
-            let wait = Seconds(age.0 / 10).clamp(least, LONGEST_WAIT);
+            let wait = Seconds(age.0 / 10).clamp(least, MAX_RECHECK_DELAY);
             self.known
                 .insert(target.id.clone(), (result, wait.after(now)));
         }
         let all = self.known.values().map(|(result, _)| result.clone());
         self.published
-            .send_replace(Arc::new(Survey::new(all.collect())));
+            .send_replace(Arc::new(BackgroundProviderLookups::new(all.collect())));
         Some(())
     }
 }
 
-fn not_known(target: &Target, at: Instant) -> Surveyed {
-    Surveyed {
+fn unknown_state_result(target: &Target, at: Instant) -> PaymentLookupSummary {
+    PaymentLookupSummary {
         id: target.id.clone(),
         version: target.version.clone(),
         at,

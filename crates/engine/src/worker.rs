@@ -5,42 +5,44 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
-use super::ask_provider::Basis;
-use super::executor::{EvidenceStorage, Executed, FinalCheck, not_sent, stored_copy};
-use super::find_charge::find_for_ticket;
-use super::inquiry::{self, Inquiry};
-use super::poller::StoreSlot;
-use super::refunds::{self, OtherCustomers};
+use super::ask_provider::EvidenceFreshness;
+use super::executor::{
+    EvidenceStorage, ExecutionResult, FinalProviderCheck, find_stored_look_up, not_sent_outcome,
+};
+use super::find_charge::search_database_then_providers;
+use super::inquiry::{self, SupportCaseData};
+use super::poller::ConnectedStoreReceiver;
+use super::refunds::{self, AffectedCustomerSearch};
 use super::session::Session;
 use crate::account::Account;
 use guard::acknowledgement::Acknowledgement;
 use guard::action::Change;
 use guard::approval::ApprovalAction;
-use guard::log::{LogEntry, Outcome, RefusedEvent};
+use guard::log::{LogEntry, Outcome, RefusedActionEvent};
 use guard::plan::Armed;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
 use payments::policy::Context;
 use payments::time::Instant;
 use store::postgres::PgStore;
-use triage::candidates::Candidate;
+use triage::candidates::PaymentSearchMatch;
 use triage::case::Case;
-use triage::inquiry::CaseLookUp;
-use triage::others::Other;
-use triage::refunds::Refunds;
+use triage::inquiry::TicketProviderLookups;
+use triage::others::AffectedPurchase;
+use triage::refunds::RefundSheet;
 use triage::search_term::SearchTerm;
 use triage::verdict::Cause;
 
-/// The outcome of an action, and the record as it was read afterwards.
+/// The outcome of an operator's action, and the idempotency record as it was read afterwards.
 #[derive(Debug)]
 pub struct ActionReport {
     pub outcome: Outcome,
     /// The result of the provider look-up, if the action made one. The result has an id only if it
     /// was stored in the database.
     pub evidence: Option<Evidence>,
-    pub after: Result<Option<RecordFacts>, StoreError>,
+    pub after: Result<Option<RecordWithHistory>, StoreError>,
 }
 
 /// The reason why a search for refunds gave no result.
@@ -56,7 +58,7 @@ pub enum RefundSearchError {
 /// own clone.
 #[derive(Clone)]
 pub struct Worker {
-    store: StoreSlot,
+    store: ConnectedStoreReceiver,
     providers: Vec<Arc<Account>>,
     context: Arc<Context>,
     /// Locked during a search for refunds, because each search sends many requests to the provider.
@@ -64,9 +66,13 @@ pub struct Worker {
 }
 
 impl Worker {
-    pub fn new(store: StoreSlot, providers: Vec<Arc<Account>>, context: Context) -> Self {
+    pub fn new(
+        store: ConnectedStoreReceiver,
+        providers: Vec<Arc<Account>>,
+        context: Context,
+    ) -> Self {
         #[cfg(debug_assertions)]
-        super::fault::listen();
+        super::fault::install_pause_hook();
         Self {
             store,
             providers,
@@ -93,47 +99,59 @@ impl Worker {
         .await
     }
 
-    /// Reads a record with its payments, look-ups and history.
-    pub async fn record_facts(
+    /// Reads an idempotency record with its payments, provider look-ups and history.
+    pub async fn read_record_with_history(
         &self,
         id: &RecordId,
-    ) -> Result<Option<Box<RecordFacts>>, StoreError> {
-        Ok(self.store()?.record_facts(id).await?.map(Box::new))
+    ) -> Result<Option<Box<RecordWithHistory>>, StoreError> {
+        Ok(self
+            .store()?
+            .load_record_with_history(id)
+            .await?
+            .map(Box::new))
     }
 
     /// Reads an action's outcome from the audit log. It is used when the database's response to the
     /// action was lost.
-    pub async fn read_back(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
-        self.store()?.read_back(intent).await
+    pub async fn read_logged_outcome(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
+        self.store()?.resolve_unknown_outcome(intent).await
     }
 
     /// Searches the database for records that match a search term.
-    pub async fn find(&self, term: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
-        self.store()?.find(term).await
+    pub async fn search_records(
+        &self,
+        term: &SearchTerm,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        self.store()?.search_payments(term).await
     }
 
     /// Searches the database, and then asks the providers about a charge id that no row stores.
-    pub async fn find_with_providers(
+    pub async fn search_records_and_providers(
         &self,
         term: &SearchTerm,
-    ) -> Result<Vec<Candidate>, StoreError> {
-        find_for_ticket(&*self.store()?, &self.providers, term).await
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        search_database_then_providers(&*self.store()?, &self.providers, term).await
     }
 
     /// Reads everything that the database holds about the order of a record.
-    pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
-        self.store()?.case(id).await
+    pub async fn read_support_case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
+        self.store()?.load_support_case(id).await
     }
 
     /// Asks the providers about every payment of a record's order. Nothing is stored.
-    pub async fn look_up_case(&self, id: &RecordId) -> Result<CaseLookUp, StoreError> {
+    pub async fn look_up_order_payments(
+        &self,
+        id: &RecordId,
+    ) -> Result<TicketProviderLookups, StoreError> {
         let store = self.store()?;
-        let Some(mut inquiry) = Inquiry::read(&store, std::slice::from_ref(id)).await? else {
-            return Ok(CaseLookUp::default());
+        let Some(mut inquiry) =
+            SupportCaseData::read_for_idempotency_records(&store, std::slice::from_ref(id)).await?
+        else {
+            return Ok(TicketProviderLookups::default());
         };
         let inquiries = std::slice::from_mut(&mut inquiry);
         let operator = &self.context.operator;
-        inquiry::look_up(
+        inquiry::look_up_support_case_payments(
             &store,
             &self.providers,
             operator,
@@ -141,26 +159,35 @@ impl Worker {
             &mut Vec::new(),
         )
         .await;
-        let zone = match inquiry.case.began_at() {
+        let zone = match inquiry.case.first_payment_time() {
             // Without the zone, the reply names its day in UTC and says so.
-            Some(at) => store.shop_zone(at).await.unwrap_or_default(),
+            Some(at) => store.shop_time_zone(at).await.unwrap_or_default(),
             None => None,
         };
         let keys = inquiry.keys.into_iter();
-        Ok(CaseLookUp {
+        Ok(TicketProviderLookups {
             evidence: keys.map(|key| (key.id, key.asked)).collect(),
             zone,
         })
     }
 
     /// Finds the payments of a record's customer.
-    pub async fn payments_of_customer(&self, id: &RecordId) -> Result<Vec<Candidate>, StoreError> {
+    pub async fn payments_of_customer(
+        &self,
+        id: &RecordId,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
         self.store()?.payments_of_customer(id).await
     }
 
-    /// Finds other customers who were affected by the same cause.
-    pub async fn others(&self, cause: Cause, since: Instant) -> Result<Vec<Other>, StoreError> {
-        self.store()?.others(cause, since).await
+    /// Finds other customers who were affected by the same cause of double charges.
+    pub async fn find_affected_customers(
+        &self,
+        cause: Cause,
+        since: Instant,
+    ) -> Result<Vec<AffectedPurchase>, StoreError> {
+        self.store()?
+            .find_orders_with_same_cause(cause, since)
+            .await
     }
 
     /// Finds the charges to refund, for the purchase `asked` and for other purchases affected by
@@ -170,17 +197,17 @@ impl Worker {
         cause: Cause,
         since: Instant,
         asked: &RecordId,
-    ) -> Result<(Refunds, OtherCustomers), RefundSearchError> {
+    ) -> Result<(RefundSheet, AffectedCustomerSearch), RefundSearchError> {
         let Ok(_running) = self.refund_search.try_lock() else {
             return Err(RefundSearchError::AlreadyRunning);
         };
         let store = self.store()?;
-        let covered = OtherCustomers::search(&store, Some(cause), since).await?;
-        let found = refunds::find(
+        let covered = AffectedCustomerSearch::search(&store, Some(cause), since).await?;
+        let found = refunds::find_due_refunds(
             &store,
             &self.providers,
             &self.context,
-            covered.others(),
+            covered.affected_customers(),
             asked,
         )
         .await?;
@@ -189,47 +216,54 @@ impl Worker {
 
     /// Writes to the audit log that the console refused a request, such as an attempt to delete a
     /// record.
-    pub async fn log_refusal(&self, event: &RefusedEvent) -> Result<(), StoreError> {
-        self.store()?.refused(event).await
+    pub async fn log_refusal(&self, event: &RefusedActionEvent) -> Result<(), StoreError> {
+        self.store()?.log_refused_command(event).await
     }
 
     /// Writes to the audit log that an operator has acknowledged a reconciliation mismatch.
-    pub async fn acknowledge(&self, acknowledgement: Acknowledgement) -> Outcome {
+    pub async fn acknowledge_mismatch(&self, acknowledgement: Acknowledgement) -> Outcome {
         match self.store() {
-            Ok(store) => store.acknowledge(acknowledgement).await,
-            Err(error) => not_sent(&format!("{error}.")),
+            Ok(store) => store.acknowledge_finding(acknowledgement).await,
+            Err(error) => not_sent_outcome(&format!("{error}.")),
         }
     }
 
     /// Carries out a change that has passed all safety checks, and then rereads the record.
-    pub fn act(self, armed: Armed, storage: EvidenceStorage) -> impl Future<Output = ActionReport> {
-        let id = armed.id();
+    pub fn execute_change(
+        self,
+        armed: Armed,
+        storage: EvidenceStorage,
+    ) -> impl Future<Output = ActionReport> {
+        let id = armed.record_id();
         let sending = self.clone().send_change(armed, storage);
-        as_action(self.run_and_reread(id, sending))
+        as_action(self.run_action_and_reread_record(id, sending))
     }
 
     /// Requests, grants, refuses or withdraws an approval.
-    pub fn act_on_approval(self, action: ApprovalAction) -> impl Future<Output = ActionReport> {
-        let id = action.id();
-        let sending = self.clone().send_approval(action);
-        as_action(self.run_and_reread(id, sending))
+    pub fn execute_approval_action(
+        self,
+        action: ApprovalAction,
+    ) -> impl Future<Output = ActionReport> {
+        let id = action.record_id();
+        let sending = self.clone().send_approval_action(action);
+        as_action(self.run_action_and_reread_record(id, sending))
     }
 
     /// Runs an action in its own task, so that the record is read again even after a panic.
-    async fn run_and_reread(
+    async fn run_action_and_reread_record(
         self,
         id: RecordId,
-        sending: impl Future<Output = Executed> + Send + 'static,
+        sending: impl Future<Output = ExecutionResult> + Send + 'static,
     ) -> ActionReport {
         let (outcome, evidence) = tokio::spawn(as_action(sending)).await.unwrap_or_else(|_| {
             let why = "the action crashed; see the log file (--log) for details".to_owned();
             (Outcome::Unknown { why, intent: None }, None)
         });
-        let after = self.record_facts(&id).await;
+        let after = self.read_record_with_history(&id).await;
         let after = after.map(|facts| facts.map(|facts| *facts));
         let facts = after.as_ref().ok().and_then(Option::as_ref);
         let evidence = evidence.map(|made| {
-            let stored = facts.and_then(|facts| stored_copy(facts, &made));
+            let stored = facts.and_then(|facts| find_stored_look_up(facts, &made));
             stored.unwrap_or(made)
         });
         ActionReport {
@@ -239,16 +273,19 @@ impl Worker {
         }
     }
 
-    async fn send_change(self, armed: Armed, storage: EvidenceStorage) -> Executed {
+    async fn send_change(self, armed: Armed, storage: EvidenceStorage) -> ExecutionResult {
         let session = match self.session().await {
             Ok(session) => session,
-            Err(error) => return (not_sent(&format!("{error}.")), None),
+            Err(error) => return (not_sent_outcome(&format!("{error}.")), None),
         };
         if armed.change() == &Change::LookUp {
             return session.execute_look_up(armed, storage).await;
         }
         let mut results = session
-            .execute(vec![armed], FinalCheck::Separate(Basis::Fresh))
+            .execute_payment_changes(
+                vec![armed],
+                FinalProviderCheck::Separate(EvidenceFreshness::Fresh),
+            )
             .await;
         results.pop().unwrap_or_else(|| {
             let why = "the action returned no result".to_owned();
@@ -256,10 +293,10 @@ impl Worker {
         })
     }
 
-    async fn send_approval(self, action: ApprovalAction) -> Executed {
+    async fn send_approval_action(self, action: ApprovalAction) -> ExecutionResult {
         match self.store() {
-            Ok(store) => (store.consent(action).await, None),
-            Err(error) => (not_sent(&format!("{error}.")), None),
+            Ok(store) => (store.submit_approval_action(action).await, None),
+            Err(error) => (not_sent_outcome(&format!("{error}.")), None),
         }
     }
 }
@@ -267,7 +304,7 @@ impl Worker {
 /// Marks a future as part of an action, so that a test can stop it at every await.
 #[cfg(debug_assertions)]
 pub fn as_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    super::fault::action(work)
+    super::fault::pausable_action(work)
 }
 
 /// Returns the future unchanged, because release builds cannot inject faults.

@@ -1,33 +1,34 @@
 //! Acknowledges a finding. The finding no longer raises an alarm, and the audit log records who
 //! decided that and why. No payment changes.
 
-use super::plan::{Command, OperatorInput, Refused, hash_of, letters};
-use super::server::ServerFacts;
+use super::plan::{Command, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts};
+use super::server::DatabaseServerInfo;
 use payments::ids::RecordId;
-use payments::live::{Finding, FindingKey};
+use payments::live::{Finding, FindingAcknowledgementKey};
 use payments::money::Money;
 use payments::policy::Context;
 use payments::settlement::Break;
 
-/// The scope under which the log keeps acknowledgements. Their key is the finding's.
-const SCOPE: &str = "finding";
+/// The scope under which the audit log stores acknowledgements of reconciliation findings. Each is stored under the key
+/// of its finding.
+const ACKNOWLEDGEMENT_SCOPE: &str = "finding";
 
-/// The longest description that goes into the log.
-const LONGEST_DESCRIPTION: usize = 1_000;
+/// The maximum length of a reconciliation finding's description in the audit log.
+const MAX_DESCRIPTION_LENGTH: usize = 1_000;
 
 /// A finding of live reconciliation, or a mismatch of a settlement report.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Subject {
-    pub key: FindingKey,
+pub struct FindingToAcknowledge {
+    pub key: FindingAcknowledgementKey,
     pub description: String,
 }
 
-impl From<&Finding> for Subject {
+impl From<&Finding> for FindingToAcknowledge {
     fn from(finding: &Finding) -> Self {
         let money = finding.money.as_ref();
         let money = money.map(|money| format!(" ({money})")).unwrap_or_default();
         Self {
-            key: finding.key(),
+            key: finding.acknowledgement_key(),
             description: format!(
                 "{} {}{money}: {}",
                 finding.provider, finding.charge, finding.detail
@@ -36,10 +37,10 @@ impl From<&Finding> for Subject {
     }
 }
 
-impl From<&Break> for Subject {
+impl From<&Break> for FindingToAcknowledge {
     fn from(mismatch: &Break) -> Self {
         let side = |money: Option<&Money>| money.map_or("nothing".to_owned(), ToString::to_string);
-        let key = FindingKey::of_mismatch(mismatch);
+        let key = FindingAcknowledgementKey::for_settlement_break(mismatch);
         let charge = mismatch.provider_ref.as_ref();
         Self {
             description: format!(
@@ -55,33 +56,34 @@ impl From<&Break> for Subject {
     }
 }
 
-/// An acknowledgement that passed its checks. Only [`acknowledge`] makes one, and the store uses it up.
+/// An operator's acknowledgement of a reconciliation finding that has passed its checks. Only [`acknowledge_finding`] creates
+/// one, and the store consumes it.
 #[derive(Debug)]
 pub struct Acknowledgement {
     order: Command,
 }
 
 impl Acknowledgement {
-    pub fn order(&self) -> &Command {
+    pub fn database_command(&self) -> &Command {
         &self.order
     }
 }
 
-/// Checks the environment, the reason and the ticket. The database checks the user's role, the
-/// environment and the intent again.
-pub fn acknowledge(
-    subject: &Subject,
+/// Checks the environment, the reason and the ticket for acknowledging a reconciliation finding. The database checks
+/// the user's role, the environment and the logged intent again.
+pub fn acknowledge_finding(
+    subject: &FindingToAcknowledge,
     input: &OperatorInput,
-    facts: &ServerFacts,
+    facts: &DatabaseServerInfo,
     context: &Context,
-) -> Result<Acknowledgement, Refused> {
+) -> Result<Acknowledgement, StepRefusal> {
     if let Some(why) = &facts.read_only {
         let way_out = "An acknowledgement has to be written to the audit log.";
-        return Err(Refused::new(why.clone(), way_out));
+        return Err(StepRefusal::new(why.clone(), way_out));
     }
     let named = facts.environment.as_ref().map(|place| &place.name);
     if named != Some(&context.environment.name) {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "This database does not belong to the environment {}.",
                 context.environment
@@ -90,9 +92,9 @@ pub fn acknowledge(
         ));
     }
     let policy = &context.policy;
-    let given = letters(&input.reason);
+    let given = count_alphanumerics(&input.reason);
     if given < policy.reason_min.max(1) {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "The reason has {given} letters, and at least {} are needed.",
                 policy.reason_min.max(1)
@@ -101,15 +103,15 @@ pub fn acknowledge(
         ));
     }
     if !policy.ticket_pattern.accepts(input.ticket.trim()) {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "The ticket is not a valid incident or ticket id.",
             "Enter an id such as INC-2291.",
         ));
     }
-    let id = RecordId::new(SCOPE, subject.key.as_str());
-    let note = subject.description.chars().take(LONGEST_DESCRIPTION);
+    let id = RecordId::new(ACKNOWLEDGEMENT_SCOPE, subject.key.as_str());
+    let note = subject.description.chars().take(MAX_DESCRIPTION_LENGTH);
     let order = Command {
-        plan_hash: hash_of(&["acknowledge", subject.key.as_str()]),
+        plan_hash: hash_plan_parts(&["acknowledge", subject.key.as_str()]),
         ticket: input.ticket.trim().to_owned(),
         note: Some(note.collect()),
         ..Command::new("acknowledge", &id, &input.reason, context)

@@ -41,25 +41,25 @@ pub enum Request {
 }
 
 impl Request {
-    /// Every request, in the order of the menu.
+    /// Every action that an operator can request, in the order of the menu.
     pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
-    /// The verb in menus and dialog titles.
+    /// Returns the action's title, which is the verb in menus and dialog titles.
     pub fn title(self) -> &'static str {
-        self.labels().0
+        self.menu_texts_and_sql_function().0
     }
 
     /// Returns the description that the menu shows beside the title.
-    pub fn does(self) -> &'static str {
-        self.labels().1
+    pub fn menu_description(self) -> &'static str {
+        self.menu_texts_and_sql_function().1
     }
 
     /// Returns the database function that the action needs.
-    pub fn function(self) -> Option<&'static str> {
-        self.labels().2
+    pub fn database_function(self) -> Option<&'static str> {
+        self.menu_texts_and_sql_function().2
     }
 
-    fn labels(self) -> (&'static str, &'static str, Option<&'static str>) {
+    fn menu_texts_and_sql_function(self) -> (&'static str, &'static str, Option<&'static str>) {
         match self {
             Self::LookUp => (
                 "Provider look-up",
@@ -98,14 +98,14 @@ impl Request {
 
 /// Two stored look-ups that agree that there is no charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Proof {
+pub struct NoChargeProof {
     pub first: EvidenceId,
     pub latest: EvidenceId,
 }
 
 /// The limits on using a provider key, as passed to the database function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyTerms {
+pub struct ProviderKeyLimits {
     /// The time for which the provider remembers a key.
     pub retention: Seconds,
     /// The time before the key's expiry in which it is no longer used.
@@ -148,21 +148,21 @@ pub enum Change {
     },
     /// Mark the payment as failed, because nothing was charged and the provider key has expired.
     NotCharged {
-        proof: Proof,
+        proof: NoChargeProof,
         payment: Option<PaymentId>,
         money: Option<Money>,
-        terms: KeyTerms,
+        terms: ProviderKeyLimits,
     },
     /// Let the service's recoverer retry, which may charge with the same provider key.
     #[serde(rename = "hand_back")]
     #[strum(serialize = "hand_back")]
     LetRetry {
         /// The stored proof that nothing was charged yet.
-        proof: Proof,
+        proof: NoChargeProof,
         payment: Option<PaymentId>,
         /// The payment's amount, where it is stored: what may be charged.
         money: Option<Money>,
-        terms: KeyTerms,
+        terms: ProviderKeyLimits,
     },
     /// Take an expired lease as an operator.
     Hold { length: Seconds },
@@ -178,35 +178,35 @@ pub enum Change {
     Escalate,
 }
 
-/// The payment and amount that a change decides about, and the evidence for it.
+/// The payment and amount that a guarded change applies to, and the provider's evidence for that change.
 #[derive(Debug, Clone, Copy)]
-pub struct Claim<'c> {
-    /// `None`: the operation has no payment row.
+pub struct PaymentWithEvidence<'c> {
+    /// The payment's id, or `None` if the operation has no payment row.
     pub payment: Option<&'c PaymentId>,
-    /// `None`: the record's own amount.
+    /// The payment's amount, or `None` if the idempotency record's own amount applies.
     pub money: Option<&'c Money>,
-    pub basis: Basis<'c>,
+    pub basis: ChargeOrNoChargeProof<'c>,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub enum Basis<'c> {
+pub enum ChargeOrNoChargeProof<'c> {
     Charge(EvidenceId, &'c ProviderRef),
-    NoCharge(Proof, KeyTerms),
+    NoCharge(NoChargeProof, ProviderKeyLimits),
 }
 
 /// The conditions under which a change needs approval.
 #[derive(Debug, Clone, Copy)]
-pub enum SecondPerson {
+pub enum ApprovalRule {
     Never,
-    /// For a large amount in production, and where the evidence is in doubt.
+    /// Approval is needed for a large amount in production, and where the evidence is in doubt.
     ByRisk,
-    /// Always, for this reason.
+    /// Approval is always needed. The value is the reason.
     Always(&'static str),
 }
 
 impl Change {
-    /// Whether a plan for many payments may make this change. Each of these records a charge that
-    /// the provider has shown, and none can lead to a new one.
+    /// Returns true if a plan for many payments may make this change. Such a change records a charge that the provider
+    /// has reported, and cannot lead to a new charge.
     pub fn can_be_batched(&self) -> bool {
         matches!(
             self,
@@ -218,8 +218,9 @@ impl Change {
         self.into()
     }
 
-    /// Returns what the change decides about a payment, or `None` if it does not affect money.
-    pub fn claim(&self) -> Option<Claim<'_>> {
+    /// Returns the payment, amount and provider evidence that this change applies to, or `None` if the change does not
+    /// affect money.
+    pub fn payment_with_evidence(&self) -> Option<PaymentWithEvidence<'_>> {
         match self {
             Self::Adopt {
                 evidence,
@@ -232,20 +233,20 @@ impl Change {
                 payment,
                 provider_ref,
                 money,
-            } => Some(Claim {
+            } => Some(PaymentWithEvidence {
                 payment: payment.as_ref(),
                 money: Some(money),
-                basis: Basis::Charge(*evidence, provider_ref),
+                basis: ChargeOrNoChargeProof::Charge(*evidence, provider_ref),
             }),
             Self::Fail {
                 evidence,
                 payment,
                 provider_ref,
                 ..
-            } => Some(Claim {
+            } => Some(PaymentWithEvidence {
                 payment: payment.as_ref(),
                 money: None,
-                basis: Basis::Charge(*evidence, provider_ref),
+                basis: ChargeOrNoChargeProof::Charge(*evidence, provider_ref),
             }),
             Self::NotCharged {
                 proof,
@@ -258,10 +259,10 @@ impl Change {
                 payment,
                 money,
                 terms,
-            } => Some(Claim {
+            } => Some(PaymentWithEvidence {
                 payment: payment.as_ref(),
                 money: money.as_ref(),
-                basis: Basis::NoCharge(*proof, *terms),
+                basis: ChargeOrNoChargeProof::NoCharge(*proof, *terms),
             }),
             Self::LookUp
             | Self::Hold { .. }
@@ -272,52 +273,52 @@ impl Change {
         }
     }
 
-    /// Returns the charge with which the change finishes the payment.
-    pub fn charge(&self) -> Option<&ProviderRef> {
-        if let Basis::Charge(_, charge) = self.claim()?.basis {
+    /// Returns the id of the provider's charge with which this change marks the payment as paid or failed.
+    pub fn charge_id(&self) -> Option<&ProviderRef> {
+        if let ChargeOrNoChargeProof::Charge(_, charge) = self.payment_with_evidence()?.basis {
             Some(charge)
         } else {
             None
         }
     }
 
-    pub fn second_person(&self) -> SecondPerson {
+    pub fn approval_rule(&self) -> ApprovalRule {
         match self {
-            Self::LetRetry { .. } => SecondPerson::Always("This may charge the customer"),
+            Self::LetRetry { .. } => ApprovalRule::Always("This may charge the customer"),
             Self::Reverse { .. } | Self::NotCharged { .. } => {
-                SecondPerson::Always("This fails a payment that the provider did not decline")
+                ApprovalRule::Always("This fails a payment that the provider did not decline")
             }
-            Self::Adopt { .. } | Self::Fail { .. } => SecondPerson::ByRisk,
+            Self::Adopt { .. } | Self::Fail { .. } => ApprovalRule::ByRisk,
             Self::LookUp
             | Self::Hold { .. }
             | Self::Release
             | Self::Withdraw { .. }
             | Self::Note
-            | Self::Escalate => SecondPerson::Never,
+            | Self::Escalate => ApprovalRule::Never,
         }
     }
 
     /// Returns the confirmation that the change needs.
-    pub fn ladder(&self) -> ConfirmLevel {
+    pub fn required_confirmation(&self) -> ConfirmationLevel {
         match self {
-            Self::LookUp => ConfirmLevel::PlanLine,
+            Self::LookUp => ConfirmationLevel::PlanLine,
             // Withdrawing can only prevent a charge, so it has to be quick.
-            Self::Note | Self::Escalate | Self::Withdraw { .. } => ConfirmLevel::Reason,
+            Self::Note | Self::Escalate | Self::Withdraw { .. } => ConfirmationLevel::Reason,
             Self::Adopt { .. }
             | Self::Fail { .. }
             | Self::Reverse { .. }
             | Self::NotCharged { .. }
             | Self::LetRetry { .. }
             | Self::Hold { .. }
-            | Self::Release => ConfirmLevel::Phrase,
+            | Self::Release => ConfirmationLevel::Phrase,
         }
     }
 
     /// Returns the parts of the change that go into the plan's hash. The ids of look-ups are left
     /// out, so that a repeated look-up with the same result gives the same plan. The texts must not
     /// change.
-    pub fn parts(&self) -> Vec<String> {
-        let key = |terms: &KeyTerms| {
+    pub fn plan_hash_inputs(&self) -> Vec<String> {
+        let key = |terms: &ProviderKeyLimits| {
             format!(
                 "{} {} {}",
                 terms.retention.0, terms.margin.0, terms.settle.0
@@ -381,17 +382,17 @@ impl Change {
 
 /// The levels of confirmation, from the lightest to the strictest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ConfirmLevel {
-    /// A plan line and Enter.
+pub enum ConfirmationLevel {
+    /// The operator sees one line of the plan and presses Enter.
     PlanLine,
-    /// A plan, then a reason.
+    /// The operator sees the plan and enters a reason.
     Reason,
-    /// A plan, a reason with a ticket, then the typed phrase.
+    /// The operator sees the plan, enters a reason with a ticket, and then types the confirmation phrase.
     Phrase,
 }
 
-/// Returns the title of a step for menus, and its short name.
-fn names(step: &Step) -> (&'static str, &'static str) {
+/// Returns the menu title and the short name of a recovery step.
+fn step_title_and_short_name(step: &Step) -> (&'static str, &'static str) {
     match step {
         Step::Adopt { .. } => ("mark as paid, no new charge", "adopt"),
         Step::FinishAsFailed { .. } => ("mark as failed", "fail"),
@@ -405,18 +406,19 @@ fn names(step: &Step) -> (&'static str, &'static str) {
     }
 }
 
-/// Returns the title of the step that a resume would take.
-pub fn resume_title(step: &Step) -> &'static str {
-    names(step).0
+/// Returns the title of the recovery step that resuming the payment would take.
+pub fn recovery_step_title(step: &Step) -> &'static str {
+    step_title_and_short_name(step).0
 }
 
-/// Returns the short name of a step in JSON and in exported files.
-pub fn next_step_label(step: &Step) -> &'static str {
-    names(step).1
+/// Returns the short name that a recovery step has in JSON and in exported files.
+pub fn recovery_step_short_name(step: &Step) -> &'static str {
+    step_title_and_short_name(step).1
 }
 
-/// Returns the words for a step that a plan, the audit log or [`next_step_label`] names.
-pub fn step_label(name: &str) -> &str {
+/// Returns the display text, such as "mark as paid", for a recovery step's name from a plan, the audit log or
+/// [`recovery_step_short_name`].
+pub fn recovery_step_label(name: &str) -> &str {
     match name {
         "adopt" => "mark as paid",
         "fail" => "mark as failed",

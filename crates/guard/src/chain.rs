@@ -10,43 +10,50 @@ use std::fmt;
 use sha2::{Digest as _, Sha256};
 
 use payments::ids::{LogId, RecordId};
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::Instant;
-pub use walk::{Broken, Fault, Noted, Open, Walk, Walked};
+pub use walk::{
+    HashChainBreak, HashChainFault, HashChainVerification, HashChainVerifier,
+    LoggedActionWithoutOutcome, SavedHashMatch,
+};
 
 /// The latest hash of an audit log. If it is kept elsewhere, it reveals rows that are later removed
 /// from the end.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Head(String);
+pub struct ChainHeadHash(String);
 
 /// The error for a malformed hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the latest hash must be 64 hexadecimal digits, as `unstuck audit verify` prints it")]
-pub struct NoHead;
+pub struct MalformedHashError;
 
-impl Head {
+impl ChainHeadHash {
     /// Parses a hash that an operator saved.
     ///
     /// # Errors
     /// Fails unless the text is 64 hexadecimal digits.
-    pub fn parse(text: &str) -> Result<Self, NoHead> {
+    pub fn parse(text: &str) -> Result<Self, MalformedHashError> {
         let text = text.trim().to_ascii_lowercase();
         let fits = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if fits { Ok(Self(text)) } else { Err(NoHead) }
+        if fits {
+            Ok(Self(text))
+        } else {
+            Err(MalformedHashError)
+        }
     }
 
     /// Returns the start of every chain, which is the hash of the empty string.
-    pub fn start() -> Self {
-        Self(hex(&Sha256::digest(b"")))
+    pub fn empty_log_hash() -> Self {
+        Self(encode_hex(&Sha256::digest(b"")))
     }
 
-    /// 64 hexadecimal digits, lower case.
+    /// Returns the hash as 64 lower-case hexadecimal digits.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-impl fmt::Display for Head {
+impl fmt::Display for ChainHeadHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.0)
     }
@@ -55,11 +62,11 @@ impl fmt::Display for Head {
 /// All columns of one audit log row. Required columns are optional here, because someone may have
 /// dropped the constraint. Such a row has to be reported, and must not stop the verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ChainRow {
+pub struct AuditChainRow {
     pub id: LogId,
     /// The time by the database's clock. `None` if the stored value is not a valid time.
     pub at: Option<Instant>,
-    /// `intent`, `outcome` or `event`.
+    /// The kind of audit log row: `intent`, `outcome` or `event`.
     pub entry: Option<String>,
     pub action: Option<String>,
     pub scope: Option<String>,
@@ -82,21 +89,25 @@ pub struct ChainRow {
     pub data: Option<String>,
     /// The hash of the row before, in hexadecimal.
     pub prev_hash: Option<String>,
-    /// Its own hash, in hexadecimal.
+    /// The hash of this row, in hexadecimal.
     pub hash: Option<String>,
     /// For a row too long to transfer, the hash of the whole row as computed by the database. Its
     /// texts are truncated then.
     pub whole: Option<String>,
 }
 
-impl ChainRow {
-    /// Returns the text that is hashed. It must equal `unstuck.log_text` in the database.
-    pub fn text(&self) -> String {
-        let text = |value: &Option<String>| value.as_ref().map_or_else(null, |text| quoted(text));
-        let number = |value: Option<i64>| value.map_or_else(null, |number| number.to_string());
+impl AuditChainRow {
+    /// Returns the text of this audit log row that is hashed. It must equal `unstuck.log_text` in the database.
+    pub fn hashed_text(&self) -> String {
+        let text = |value: &Option<String>| {
+            value
+                .as_ref()
+                .map_or_else(json_null, |text| json_string(text))
+        };
+        let number = |value: Option<i64>| value.map_or_else(json_null, |number| number.to_string());
         let parts = [
             self.id.0.to_string(),
-            text(&self.at_text()),
+            text(&self.hashed_timestamp()),
             text(&self.entry),
             text(&self.action),
             text(&self.scope),
@@ -112,52 +123,54 @@ impl ChainRow {
             text(&self.detail),
             number(self.intent.map(|intent| intent.0)),
             number(self.evidence),
-            self.data.clone().unwrap_or_else(null),
+            self.data.clone().unwrap_or_else(json_null),
         ];
         format!("[{}]", parts.join(", "))
     }
 
     /// Returns the SHA-256 of the previous hash and the text, in hexadecimal. `None` if the
     /// previous hash is missing or malformed.
-    pub fn computed(&self) -> Option<String> {
+    pub fn compute_hash(&self) -> Option<String> {
         if self.whole.is_some() {
             return self.whole.clone();
         }
-        let before = bytes(self.prev_hash.as_deref()?)?;
-        Some(hex(&Sha256::new()
-            .chain_update(before)
-            .chain_update(self.text())
-            .finalize()))
+        let before = decode_hex(self.prev_hash.as_deref()?)?;
+        Some(encode_hex(
+            &Sha256::new()
+                .chain_update(before)
+                .chain_update(self.hashed_text())
+                .finalize(),
+        ))
     }
 
-    /// The record it is about, when it is about one.
-    pub fn target(&self) -> Option<RecordId> {
+    /// Returns the id of the idempotency record that this audit log row is about, if there is one.
+    pub fn target_record_id(&self) -> Option<RecordId> {
         let (scope, key) = self.scope.as_ref().zip(self.key.as_ref())?;
         Some(RecordId::new(scope.as_str(), key.as_str()))
     }
 
     /// Returns the row's time as it is hashed: in UTC, to the microsecond.
-    pub fn at_text(&self) -> Option<String> {
+    pub fn hashed_timestamp(&self) -> Option<String> {
         self.at
             .map(|at| at.format("%Y-%m-%dT%H:%M:%S%.6fZ").to_string())
     }
 
-    /// Whether it is an intent, which an outcome has to follow.
+    /// Returns true if this audit log row announces an action (an intent), so that an outcome row has to follow.
     pub fn is_intent(&self) -> bool {
         self.entry.as_deref() == Some("intent")
     }
 }
 
-fn null() -> String {
+fn json_null() -> String {
     "null".to_owned()
 }
 
-/// A JSON string. PostgreSQL and this writer escape the same characters in the same way.
-fn quoted(text: &str) -> String {
+/// Formats a text as a JSON string. PostgreSQL and this function escape the same characters in the same way.
+fn json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-fn bytes(hex: &str) -> Option<Vec<u8>> {
+fn decode_hex(hex: &str) -> Option<Vec<u8>> {
     let is_hex = hex.bytes().all(|digit| digit.is_ascii_hexdigit());
     let byte = |at: usize| u8::from_str_radix(hex.get(at..at.saturating_add(2))?, 16).ok();
     (0..hex.len())

@@ -70,7 +70,7 @@ impl Outcome {
 
 /// An operator's attempt at an action that unstuck does not offer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RefusedEvent {
+pub struct RefusedActionEvent {
     pub operator: Operator,
     pub environment: String,
     pub what: String,

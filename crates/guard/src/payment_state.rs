@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::record_facts::RecordFacts;
+use crate::record_facts::RecordWithHistory;
 use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed};
 use payments::live::FindingKind;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::recovery::is_fully_refunded;
-use payments::terms::Orders;
+use payments::terms::OrderPaymentModel;
 
 /// What has happened to the money of an open payment. The most urgent state comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -51,7 +51,7 @@ impl PaymentState {
     }
 
     /// Returns the state that a finding of live reconciliation shows for an open payment.
-    pub fn of_finding(kind: FindingKind) -> Option<Self> {
+    pub fn from_finding_kind(kind: FindingKind) -> Option<Self> {
         [
             (FindingKind::NotRecorded, Self::Charged),
             (FindingKind::ChargedTwice, Self::ChargedTwice),
@@ -60,9 +60,9 @@ impl PaymentState {
         .find_map(|(known, state)| (known == kind).then_some(state))
     }
 
-    /// Classifies a payment by its newest look-up. Returns `None` if it has none.
-    pub fn of(facts: &RecordFacts) -> Option<Self> {
-        let evidence = facts.newest_evidence()?;
+    /// Classifies a payment by its newest provider look-up. Returns `None` if the payment was never looked up.
+    pub fn from_newest_look_up(facts: &RecordWithHistory) -> Option<Self> {
+        let evidence = facts.newest_provider_look_up()?;
         let is_complete = match &evidence.outcome {
             _ if evidence.disputed.is_some() => return Some(Self::NotKnown),
             LookupOutcome::NotFound {
@@ -75,12 +75,12 @@ impl PaymentState {
             LookupOutcome::Found { unanswered, .. } => unanswered.is_none(),
         };
         let detail = &facts.detail;
-        let charges = evidence.deciding_charges();
+        let charges = evidence.charges_for_recovery_decision();
         let own = || {
             charges
                 .iter()
                 .copied()
-                .filter(|charge| is_own(charge, detail))
+                .filter(|charge| is_charge_of_this_payment(charge, detail))
         };
         let has_own = |class| own().any(|charge| charge.class == class);
         if let Some(paid) = own().find(|charge| charge.class == Class::Succeeded) {
@@ -104,7 +104,7 @@ impl PaymentState {
             Self::Held
         } else if !charges.iter().copied().all(is_unpaid) {
             Self::NotKnown
-        } else if own().any(is_declined_attempt) && !own().any(is_untried_checkout) {
+        } else if own().any(is_declined_attempt) && !own().any(is_checkout_without_attempt) {
             Self::Declined
         } else if has_own(Class::Open) {
             Self::Abandoned
@@ -114,18 +114,19 @@ impl PaymentState {
     }
 }
 
-fn is_own(charge: &Observed, detail: &RecordDetail) -> bool {
-    let owner = charge.owner(detail);
+fn is_charge_of_this_payment(charge: &Observed, detail: &RecordDetail) -> bool {
+    let owner = charge.owning_payment_or_order(detail);
     owner == ChargeOwner::ThisPayment
-        || (owner == ChargeOwner::ThisOrder && charge.names_only_the_order(detail))
+        || (owner == ChargeOwner::ThisOrder && charge.is_linked_only_by_order_id(detail))
 }
 
-/// A declined attempt may stay open at the provider, because the customer can try another card.
+/// Whether the charge was declined. A declined attempt may stay open at the provider, because the customer can try
+/// another card.
 fn is_declined_attempt(charge: &Observed) -> bool {
     charge.class == Class::Failed || charge.details.declined_because.is_some()
 }
 
-fn is_untried_checkout(charge: &Observed) -> bool {
+fn is_checkout_without_attempt(charge: &Observed) -> bool {
     charge.class == Class::Open && !is_declined_attempt(charge)
 }
 
@@ -134,33 +135,42 @@ fn is_untried_checkout(charge: &Observed) -> bool {
 fn pays_same_order_again(other: &Observed, paid: &Observed, detail: &RecordDetail) -> bool {
     let is_recorded = detail.siblings.iter().any(|sibling| {
         sibling.status == PaymentStatus::Succeeded
-            && sibling.provider_ref.as_ref().is_some_and(|id| other.is(id))
+            && sibling
+                .provider_ref
+                .as_ref()
+                .is_some_and(|id| other.is_known_by_id(id))
     });
-    detail.terms.orders != Orders::PaidSeveralTimes
+    detail.terms.orders != OrderPaymentModel::PaidSeveralTimes
         && other.class == Class::Succeeded
-        && !other.is(&paid.provider_ref)
+        && !other.is_known_by_id(&paid.provider_ref)
         && !other.is_unattributed()
         && (is_recorded || other.money() == paid.money())
 }
 
 #[cfg(test)]
 mod tests {
-    use payments::samples::{found, hit, paid, stuck};
+    use payments::samples::{
+        charge_of_sample_payment, lookup_with_charges, paid_sibling_payment, stuck_record_detail,
+    };
 
     use super::*;
-    use crate::samples::record_facts;
+    use crate::samples::sample_record_with_look_ups;
 
     fn state(charges: Vec<Observed>, paid_by: Option<&str>) -> PaymentState {
-        let mut detail = stuck();
+        let mut detail = stuck_record_detail();
         detail
             .siblings
-            .extend(paid_by.map(|id| paid("pay_other", id)));
-        PaymentState::of(&record_facts(detail, vec![found(5, charges)])).unwrap()
+            .extend(paid_by.map(|id| paid_sibling_payment("pay_other", id)));
+        PaymentState::from_newest_look_up(&sample_record_with_look_ups(
+            detail,
+            vec![lookup_with_charges(5, charges)],
+        ))
+        .unwrap()
     }
 
     #[test]
     fn charged_twice_needs_two_charges_at_the_provider() {
-        let charge = |id| hit(id, Class::Succeeded);
+        let charge = |id| charge_of_sample_payment(id, Class::Succeeded);
         assert_eq!(state(vec![charge("ch_1")], None), PaymentState::Charged);
         assert_eq!(
             state(vec![charge("ch_1")], Some("ch_1")),
@@ -179,14 +189,17 @@ mod tests {
     #[test]
     fn an_authorisation_is_held() {
         assert_eq!(
-            state(vec![hit("ch_1", Class::Authorised)], None),
+            state(
+                vec![charge_of_sample_payment("ch_1", Class::Authorised)],
+                None
+            ),
             PaymentState::Held
         );
     }
 
     #[test]
     fn only_a_full_refund_counts_as_refunded() {
-        let mut charge = hit("ch_1", Class::Reversed);
+        let mut charge = charge_of_sample_payment("ch_1", Class::Reversed);
         charge.money.captured = Some(charge.money.amount);
         charge.money.refunded = Some(charge.money.amount);
         assert_eq!(state(vec![charge.clone()], None), PaymentState::Refunded);

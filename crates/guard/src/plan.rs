@@ -1,4 +1,4 @@
-//! The guard for every change. A [`Plan`] says what will happen, and [`Plan::arm`] checks it again
+//! The guard for every change. A [`Plan`] says what will happen, and [`Plan::authorise`] checks it again
 //! on freshly read facts.
 //!
 //! That is the only way to get an [`Armed`], which the store takes by value. An unguarded change is
@@ -6,14 +6,14 @@
 
 use sha2::{Digest, Sha256};
 
-use super::action::{Change, ConfirmLevel, Request};
-use super::approval::request::{ApprovalRequest, ApprovalState, Need, StoredPlan};
-use super::record_facts::RecordFacts;
+use super::action::{Change, ConfirmationLevel, Request};
+use super::approval::request::{ApprovalNeed, ApprovalRequest, ApprovalState, StoredPlan};
+use super::record_facts::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::ids::{Attempt, PlanHash, RecordId};
 use payments::policy::{Context, Policy};
 use payments::record::Record;
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::Instant;
 
 mod arm;
@@ -26,21 +26,24 @@ mod last_look;
 mod pending_command;
 mod phrase;
 
-pub(super) use binding::{binding_parts, check_binding};
+pub(super) use binding::{check_mapping_and_order_unchanged, mapping_and_order_hash_parts};
 pub use command::Command;
-pub(super) use draw::{change_for, describe_limits, order_part};
-pub use draw::{draw, step_for, step_of};
-pub use expect::{Expect, Wording};
-pub(super) use finishing::{finished, finished_uncharged, written_order};
-pub use payments::recovery::Refused;
-pub(super) use pending_command::{COMMAND_PART, command_part};
-pub use pending_command::{PendingCommand, promised_command};
-pub use phrase::Phrase;
+pub use draw::{current_recovery_decision, decide_recovery_for_lease_holder, make_plan};
+pub(super) use draw::{describe_guarantees, order_id_hash_input, resume_change_for_lease_holder};
+pub use expect::{ExpectedPaymentValues, PlanAssumptions};
+pub(super) use finishing::{
+    expected_order_version, plan_lines_to_fail_uncharged, plan_lines_to_record_charge,
+};
+pub use payments::recovery::StepRefusal;
+pub(super) use pending_command::{COMMAND_HASH_PREFIX, external_command_hash_input};
+pub use pending_command::{PendingExternalCommand, planned_external_command};
+pub use phrase::ConfirmationPhrase;
 
-/// The refusal of a plan whose time has run out.
-pub const EXPIRED: &str = "The plan has expired.";
+/// The message with which an expired plan is refused.
+pub const PLAN_EXPIRED_MESSAGE: &str = "The plan has expired.";
 
-/// A plan for one change of one record at one version. Not `Clone`: it is used up by arming it.
+/// A plan for one change to one idempotency record at one version. It is not `Clone`, because authorising the plan
+/// consumes it.
 #[derive(Debug)]
 pub struct Plan {
     request: Request,
@@ -48,16 +51,16 @@ pub struct Plan {
     record: Record,
     attempt: Option<Attempt>,
     promises: Vec<super::plan_line::PlanLine>,
-    wording: Wording,
+    wording: PlanAssumptions,
     hash: PlanHash,
     hashed: Vec<String>,
-    /// The hash of the installed functions that the plan was made for.
+    /// The hash of the installed database functions that the plan was made for.
     mapping: Option<String>,
     rests_on: Option<Box<Evidence>>,
-    need: Need,
+    need: ApprovalNeed,
     made_at: Instant,
     expires_at: Instant,
-    phrase: Phrase,
+    phrase: ConfirmationPhrase,
 }
 
 /// The operator's input to a plan.
@@ -73,18 +76,19 @@ pub struct OperatorInput {
     pub incident: String,
 }
 
-/// A change that passed every check. Only [`Plan::arm`] makes one; acting uses it up.
+/// A change that has passed every safety check. Only [`Plan::authorise`] creates one, and executing the change consumes
+/// it.
 #[derive(Debug)]
 pub struct Armed {
     order: Command,
     change: Change,
-    /// The look-up that the plan was based on.
+    /// The provider look-up that the plan was based on.
     rests_on: Option<Box<Evidence>>,
 }
 
 impl Armed {
-    /// Returns the arguments of the database function.
-    pub fn order(&self) -> &Command {
+    /// Returns the arguments of the database function that executes this change.
+    pub fn database_command(&self) -> &Command {
         &self.order
     }
 
@@ -92,8 +96,8 @@ impl Armed {
         &self.change
     }
 
-    pub fn id(&self) -> RecordId {
-        self.order.id()
+    pub fn record_id(&self) -> RecordId {
+        self.order.record_id()
     }
 }
 
@@ -106,18 +110,18 @@ impl Plan {
         &self.change
     }
 
-    /// The record as the plan saw it.
+    /// Returns the idempotency record as it was when the plan was made.
     pub fn record(&self) -> &Record {
         &self.record
     }
 
     /// Returns the plan's effects, in order.
-    pub fn promises(&self) -> &[super::plan_line::PlanLine] {
+    pub fn planned_effects(&self) -> &[super::plan_line::PlanLine] {
         &self.promises
     }
 
     /// Returns the plan's assumptions and guarantees.
-    pub fn wording(&self) -> &Wording {
+    pub fn assumptions_and_guarantees(&self) -> &PlanAssumptions {
         &self.wording
     }
 
@@ -126,21 +130,21 @@ impl Plan {
         &self.hash
     }
 
-    /// Returns the hash of the installed functions that the plan was made for.
-    pub fn mapping(&self) -> Option<&str> {
+    /// Returns the hash of the installed database functions that the plan was made for.
+    pub fn installed_functions_hash(&self) -> Option<&str> {
         self.mapping.as_deref()
     }
 
     /// Returns whether approval is needed, and why.
-    pub fn need(&self) -> &Need {
+    pub fn approval_need(&self) -> &ApprovalNeed {
         &self.need
     }
 
     /// Returns this operator's approval request for this plan: an approved one, or else the newest
     /// that is waiting.
-    pub fn approval<'f>(
+    pub fn own_approval_request<'f>(
         &self,
-        facts: &'f RecordFacts,
+        facts: &'f RecordWithHistory,
         context: &Context,
     ) -> Option<&'f ApprovalRequest> {
         let mine = |request: &&ApprovalRequest| {
@@ -159,8 +163,8 @@ impl Plan {
     }
 
     /// Returns the complete plan, as it is stored for the approver.
-    pub fn stored(&self) -> StoredPlan {
-        let (expect, failure_reason) = self.expected();
+    pub fn to_stored_plan(&self) -> StoredPlan {
+        let (expect, failure_reason) = self.expected_payment_values();
         StoredPlan {
             hash: self.hash.clone(),
             hashed: self.hashed.clone(),
@@ -183,18 +187,22 @@ impl Plan {
         self.expires_at
     }
 
-    pub fn phrase(&self) -> &Phrase {
+    pub fn confirmation_phrase(&self) -> &ConfirmationPhrase {
         &self.phrase
     }
 
-    /// Whether the reason (and ticket) would be accepted.
-    pub fn accepts_reason(&self, input: &OperatorInput, policy: &Policy) -> Result<(), Refused> {
-        let letters = letters(&input.reason);
-        if self.change.ladder() == ConfirmLevel::PlanLine {
+    /// Checks the reason that the operator entered, and the ticket if the change needs one.
+    pub fn check_reason_and_ticket(
+        &self,
+        input: &OperatorInput,
+        policy: &Policy,
+    ) -> Result<(), StepRefusal> {
+        let letters = count_alphanumerics(&input.reason);
+        if self.change.required_confirmation() == ConfirmationLevel::PlanLine {
             return Ok(());
         }
         if letters < policy.reason_min {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 format!(
                     "The reason has {letters} letters, and at least {} are needed.",
                     policy.reason_min
@@ -202,10 +210,10 @@ impl Plan {
                 "Describe what you observed, not the action.",
             ));
         }
-        if self.change.ladder() == ConfirmLevel::Phrase
+        if self.change.required_confirmation() == ConfirmationLevel::Phrase
             && !policy.ticket_pattern.accepts(input.ticket.trim())
         {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "The ticket is not a valid incident or ticket id.",
                 "Enter an id such as INC-2291.",
             ));
@@ -214,19 +222,20 @@ impl Plan {
     }
 }
 
-/// SHA-256 over the parts, each with its length, so that no two lists of parts look the same.
-pub fn hash_of(parts: &[&str]) -> PlanHash {
+/// Returns the SHA-256 of a plan's parts. Each part is prefixed with its length, so that two different lists never give
+/// the same input.
+pub fn hash_plan_parts(parts: &[&str]) -> PlanHash {
     let mut digest = Sha256::new();
     for part in parts {
         digest.update(part.len().to_string());
         digest.update(":");
         digest.update(part);
     }
-    PlanHash::new(hex(&digest.finalize()))
+    PlanHash::new(encode_hex(&digest.finalize()))
 }
 
 /// Counts the letters and digits of a reason, as `reason_min` does.
-pub fn letters(reason: &str) -> usize {
+pub fn count_alphanumerics(reason: &str) -> usize {
     reason
         .chars()
         .filter(|letter| letter.is_alphanumeric())

@@ -12,7 +12,7 @@ use payments::ids::{
     Version,
 };
 use payments::payment::PaymentStatus;
-use payments::terms::{DirectWrites, OrderEffect};
+use payments::terms::{DirectWriteSupport, ResumeEffectOnOrder};
 use payments::time::{self, Instant, Seconds};
 
 mod order;
@@ -50,7 +50,10 @@ pub enum PlanLine {
     /// The payment is already in this final state, and is not written.
     PaymentStays { status: PaymentStatus },
     /// The effect on the operation's order.
-    Order { order: OrderId, effect: OrderEffect },
+    Order {
+        order: OrderId,
+        effect: ResumeEffectOnOrder,
+    },
     /// A decision is stored; the service's own code ends the payment in this state.
     Decided {
         status: PaymentStatus,
@@ -79,7 +82,7 @@ pub enum PlanLine {
         length: Seconds,
         /// Whether `[finish.hold]` could make the hold binding.
         #[serde(default)]
-        direct_writes: DirectWrites,
+        direct_writes: DirectWriteSupport,
     },
     /// Nobody holds the lease.
     LeaseFree,
@@ -128,7 +131,7 @@ pub enum PlanLine {
 
 /// The result of verifying one effect after the change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ReadBack {
+pub enum EffectCheckResult {
     Yes(String),
     No(String),
     /// The record does not show whether it happened.
@@ -137,7 +140,7 @@ pub enum ReadBack {
 
 impl PlanLine {
     /// Returns the text of the line, for the plan and for the result page.
-    pub fn asked(&self) -> String {
+    pub fn description(&self) -> String {
         match self {
             Self::AskProvider { provider } => {
                 format!("ask {provider} what happened: read only, no charge, no state change")
@@ -172,7 +175,7 @@ impl PlanLine {
                 format!("insert a payment{of_order}: {status} with {provider_ref}")
             }
             Self::PaymentStays { status } => format!("payment stays {status}"),
-            Self::Order { order, effect } => order::text(effect, order),
+            Self::Order { order, effect } => order::describe_order_effect(effect, order),
             Self::Decided { status, .. } => {
                 format!(
                     "store the decision and change no row: your service has to record the payment as {status}"
@@ -203,8 +206,8 @@ impl PlanLine {
                 direct_writes,
             } => {
                 let remedy = match direct_writes {
-                    DirectWrites::Possible { .. } => " (the mapping has no [finish.hold])",
-                    DirectWrites::Impossible => "",
+                    DirectWriteSupport::Possible { .. } => " (the mapping has no [finish.hold])",
+                    DirectWriteSupport::Impossible => "",
                 };
                 format!(
                     "advisory hold by {holder} for {}: it keeps other operators away, but NOT your service's workers{remedy}",
@@ -228,11 +231,14 @@ impl PlanLine {
                 format!("withdraw {resume}: no recoverer can claim it, so it causes no charge")
             }
             Self::Asked { plan, .. } => {
-                format!("submit the complete plan {} for approval", plan.short())
+                format!(
+                    "submit the complete plan {} for approval",
+                    plan.short_plan_hash()
+                )
             }
             Self::Untouched { version } => format!(
                 "the record and payment are unchanged (version {})",
-                version.short()
+                version.short_version_hash()
             ),
             Self::Answered {
                 request,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::approval::request::{ApprovalRequest, ResumeRequest};
 use payments::answer::Answer;
 use payments::evidence::Evidence;
-use payments::evidence::reported::ReportedChange;
+use payments::evidence::reported::ReportedChargeChange;
 use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
@@ -13,7 +13,7 @@ use payments::timeline::TimelineEntry;
 /// One record with its evidence, read in one transaction. Plans are made from it and checked
 /// against it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecordFacts {
+pub struct RecordWithHistory {
     pub detail: RecordDetail,
     /// Its evidence, newest first.
     pub evidence: Vec<Evidence>,
@@ -29,25 +29,25 @@ pub struct RecordFacts {
     pub at: Instant,
 }
 
-impl RecordFacts {
-    /// Returns the changes to its charges that events and settlement reports show.
-    pub fn reported(&self) -> Vec<ReportedChange> {
+impl RecordWithHistory {
+    /// Returns the changes to the record's charges that events and settlement reports show.
+    pub fn reported_charge_changes(&self) -> Vec<ReportedChargeChange> {
         self.timeline
             .value()
             .map(Vec::as_slice)
-            .map(ReportedChange::in_timeline)
+            .map(ReportedChargeChange::from_timeline)
             .unwrap_or_default()
     }
 
-    /// The newest evidence: by the start of the look-up, then by its row.
-    pub fn newest_evidence(&self) -> Option<&Evidence> {
+    /// Returns the newest provider look-up, ordered by start time and then by row id.
+    pub fn newest_provider_look_up(&self) -> Option<&Evidence> {
         self.evidence
             .iter()
             .max_by_key(|evidence| (evidence.started_at, evidence.id))
     }
 
-    /// Returns its newest open retry request or decision.
-    pub fn requested_retry(&self) -> Option<&ResumeRequest> {
+    /// Returns the newest open retry request or resume decision of the idempotency record.
+    pub fn open_resume_request(&self) -> Option<&ResumeRequest> {
         self.resumes
             .iter()
             .filter(|resume| resume.state.is_open())

@@ -1,20 +1,23 @@
 //! Re-read records for tests of the guard.
 
-use super::record_facts::RecordFacts;
+use super::record_facts::RecordWithHistory;
 use payments::answer::Answer;
 use payments::evidence::Evidence;
 use payments::record::RecordDetail;
-use payments::samples::now;
+use payments::samples::sample_now;
 
-/// The record with its evidence, re-read at [`now`].
-pub fn record_facts(detail: RecordDetail, evidence: Vec<Evidence>) -> RecordFacts {
-    RecordFacts {
+/// Builds a sample idempotency record with its provider look-ups, as if it was read at [`sample_now`].
+pub fn sample_record_with_look_ups(
+    detail: RecordDetail,
+    evidence: Vec<Evidence>,
+) -> RecordWithHistory {
+    RecordWithHistory {
         detail,
         evidence,
         timeline: Answer::not_known("not read"),
         approvals: Vec::new(),
         resumes: Vec::new(),
         environment: Some("prod".to_owned()),
-        at: now(),
+        at: sample_now(),
     }
 }

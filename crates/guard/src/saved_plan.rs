@@ -17,40 +17,40 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::Refused;
+use crate::plan::StepRefusal;
 use crate::plan_line::PlanLine;
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::Context;
 use payments::time::{Instant, Now};
 
-pub use completion::Completion;
-pub use confirmed::{Confirmed, Next, Start};
+pub use completion::PlanStepVerification;
+pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
 pub use file::PlanFileError;
 pub use progress::Progress;
-pub use proposal::{Proposal, restrict_to_batch};
-pub use result::{Status, StepReport, StepResult};
-pub use review::{Review, Ruling, Verdict};
-pub use summary::{Subtotal, Summary};
+pub use proposal::{ProposedRecoveryStep, exclude_unbatchable_steps};
+pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
+pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};
+pub use summary::{PlanSummary, Subtotal};
 
 /// The maximum number of steps in one plan.
-pub const MOST_STEPS: usize = 10_000;
+pub const MAX_PLAN_STEPS: usize = 10_000;
 
 /// The number of hexadecimal digits in a plan's id.
-const ID_DIGITS: usize = 16;
+const PLAN_ID_HEX_DIGITS: usize = 16;
 
-/// The start of the SHA-256 of a plan's file. Typing it takes the place of the phrase.
+/// The first digits of the SHA-256 of a plan's file. Typing this id takes the place of the confirmation phrase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlanId(String);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a plan id must be {ID_DIGITS} hexadecimal digits, as printed by unstuck resume")]
+#[error("a plan id must be {PLAN_ID_HEX_DIGITS} hexadecimal digits, as printed by unstuck resume")]
 pub struct BadPlanId;
 
 impl FromStr for PlanId {
     type Err = BadPlanId;
 
     fn from_str(text: &str) -> Result<Self, BadPlanId> {
-        if text.len() == ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        if text.len() == PLAN_ID_HEX_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             Ok(Self(text.to_ascii_lowercase()))
         } else {
             Err(BadPlanId)
@@ -65,39 +65,42 @@ impl fmt::Display for PlanId {
 }
 
 impl PlanId {
-    /// Appends the id to the reason of an approval request, so that an approver finds the request in the database.
-    pub fn tag(&self, reason: &str) -> String {
+    /// Appends the plan id to the reason text of an approval request, so that an approver finds the request in the
+    /// database.
+    pub fn append_to_reason(&self, reason: &str) -> String {
         format!("{} [plan {self}]", reason.trim())
     }
 
-    /// Returns the plan that a reason names, if it was made by [`PlanId::tag`].
-    pub fn in_reason(reason: &str) -> Option<Self> {
+    /// Returns the plan id in an approval request's reason text, if [`PlanId::append_to_reason`] appended one.
+    pub fn parse_from_reason(reason: &str) -> Option<Self> {
         let (_, id) = reason.strip_suffix(']')?.rsplit_once(" [plan ")?;
         id.parse().ok()
     }
 
-    /// Returns a reason without the plan id that [`PlanId::tag`] appended.
-    pub fn untagged<'r>(&self, reason: &'r str) -> &'r str {
-        reason.strip_suffix(&self.tag("")).unwrap_or(reason)
+    /// Returns a reason without the plan id that [`PlanId::append_to_reason`] appended.
+    pub fn strip_from_reason<'r>(&self, reason: &'r str) -> &'r str {
+        reason
+            .strip_suffix(&self.append_to_reason(""))
+            .unwrap_or(reason)
     }
 
-    /// Whether `reason` was made by [`PlanId::tag`] with this id.
-    pub fn is_tag_of(&self, reason: &str) -> bool {
-        reason.ends_with(&self.tag(""))
+    /// Whether `reason` was made by [`PlanId::append_to_reason`] with this id.
+    pub fn is_appended_to_reason(&self, reason: &str) -> bool {
+        reason.ends_with(&self.append_to_reason(""))
     }
 }
 
 /// The database, environment and operator of a plan. It can be applied only there, and only by that
 /// operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Origin {
+pub struct PlanOrigin {
     database: String,
     environment: String,
     operator: Operator,
     login: String,
 }
 
-impl Origin {
+impl PlanOrigin {
     pub fn new(database: &str, context: &Context) -> Self {
         Self {
             database: database.to_owned(),
@@ -108,7 +111,7 @@ impl Origin {
     }
 }
 
-impl fmt::Display for Origin {
+impl fmt::Display for PlanOrigin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -120,7 +123,7 @@ impl fmt::Display for Origin {
 
 /// One change of one record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SavedStep {
+pub struct SavedPlanStep {
     pub id: RecordId,
     /// The name of the change, such as `adopt`.
     pub step: String,
@@ -142,25 +145,31 @@ pub struct SavedStep {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlan {
-    origin: Origin,
+    origin: PlanOrigin,
     made_at: Instant,
     expires_at: Instant,
-    steps: Vec<SavedStep>,
-    summary: Summary,
+    steps: Vec<SavedPlanStep>,
+    summary: PlanSummary,
     /// The id of the file that the plan was read from. Only [`SavedPlan::decode`] sets it.
     #[serde(skip)]
     file_id: Option<PlanId>,
 }
 
 impl SavedPlan {
-    /// Makes a plan of those proposals that can be carried out. The others are its exceptions.
-    pub fn new(origin: Origin, proposals: &[Proposal], context: &Context, now: Now) -> Self {
+    /// Makes a plan from the proposed recovery steps that can be carried out. The other proposals are listed as the
+    /// plan's exceptions.
+    pub fn new(
+        origin: PlanOrigin,
+        proposals: &[ProposedRecoveryStep],
+        context: &Context,
+        now: Now,
+    ) -> Self {
         let steps = proposals
             .iter()
             .filter_map(|one| one.planned.clone())
             .collect();
         Self {
-            summary: Summary::of(proposals),
+            summary: PlanSummary::from_proposals(proposals),
             file_id: None,
             origin,
             made_at: now.0,
@@ -169,11 +178,11 @@ impl SavedPlan {
         }
     }
 
-    pub fn steps(&self) -> &[SavedStep] {
+    pub fn steps(&self) -> &[SavedPlanStep] {
         &self.steps
     }
 
-    pub fn summary(&self) -> &Summary {
+    pub fn summary(&self) -> &PlanSummary {
         &self.summary
     }
 
@@ -181,17 +190,18 @@ impl SavedPlan {
         self.expires_at
     }
 
-    /// Whether a run may no longer start. A clock that was set back also ends the plan.
+    /// Returns true if the plan has expired, so that no run of it may start. A clock that was set back also expires the
+    /// plan.
     pub fn is_expired(&self, now: Now) -> bool {
         !(self.made_at..=self.expires_at).contains(&now.0)
     }
 
     /// Refuses a plan that was made somewhere else or by somebody else.
-    pub fn check_origin(&self, here: &Origin) -> Result<(), Refused> {
+    pub fn check_same_operator_and_database(&self, here: &PlanOrigin) -> Result<(), StepRefusal> {
         if self.origin == *here {
             return Ok(());
         }
-        Err(Refused::new(
+        Err(StepRefusal::new(
             format!("The plan was made by {}, but you are {here}.", self.origin),
             "Nothing was changed. Make your own plan in this environment.",
         ))

@@ -11,7 +11,7 @@ use payments::environment::Environment;
 
 /// The facts that are read on connecting. The status bar and `doctor` show them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ServerFacts {
+pub struct DatabaseServerInfo {
     pub profile: String,
     /// `PostgreSQL 15.18`.
     pub server: String,
@@ -40,19 +40,19 @@ pub struct ServerFacts {
     pub unmapped_key_stores: Vec<String>,
 }
 
-/// What is wrong with a table of [`ServerFacts::unmapped_key_stores`], after its name.
-pub const UNMAPPED_KEY_STORE: &str = "looks like a store of idempotency keys and is not mapped. If your service reads it, a \
+/// The warning that follows the name of a table in [`DatabaseServerInfo::unmapped_key_stores`].
+pub const UNMAPPED_KEY_TABLE_MESSAGE: &str = "looks like a store of idempotency keys and is not mapped. If your service reads it, a \
      resume leaves its record unfinished, and the client's retry may charge again";
 
-pub const KEY_STORE_FIX: &str =
+pub const UNMAPPED_KEY_TABLE_ADVICE: &str =
     "map it as idempotency_keys, or list it in ignored_tables of [schemas.NAME]";
 
-pub fn key_store_warning(table: &str) -> String {
-    format!("Table {table} {UNMAPPED_KEY_STORE}. To fix it, {KEY_STORE_FIX}.")
+pub fn unmapped_key_table_warning(table: &str) -> String {
+    format!("Table {table} {UNMAPPED_KEY_TABLE_MESSAGE}. To fix it, {UNMAPPED_KEY_TABLE_ADVICE}.")
 }
 
 /// Returns the statement that removes an excess privilege, if it is the right of every role to call a function.
-pub fn revoke_from_public(right: &str) -> Option<String> {
+pub fn revoke_from_public_sql(right: &str) -> Option<String> {
     let function = right
         .strip_prefix("EXECUTE as its owner on function ")?
         .strip_suffix(" (through PUBLIC)")?;
@@ -66,11 +66,11 @@ pub struct DisabledQuery {
     #[serde(rename = "question")]
     pub query: String,
     pub why: String,
-    pub lack: DisabledReason,
+    pub lack: QueryDisabledReason,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum DisabledReason {
+pub enum QueryDisabledReason {
     /// The mapping lacks the tables for the query. This raises no alarm.
     Off,
     /// The server refused the query, so its result is not known.

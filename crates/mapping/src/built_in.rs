@@ -4,26 +4,27 @@
 use std::sync::LazyLock;
 
 use super::catalog::{self, Catalog};
-use super::{Kind, Mapping, Schema, WriteSupport, file};
+use super::{ColumnRoleKind, DatabaseTopology, Mapping, Schema, file};
 use crate::database::Database;
 use crate::library;
 use monitor::store_error::StoreError;
 
-/// The name of the built-in mapping in the configuration.
-pub const NAME: &str = "reference";
+/// The name by which the configuration refers to the built-in table mapping.
+pub const REFERENCE_MAPPING_NAME: &str = "reference";
 
-const FILE: &str = include_str!("../../../queries/reference/mapping.toml");
+const REFERENCE_MAPPING_TOML: &str = include_str!("../../../queries/reference/mapping.toml");
 
-/// The name of the mapping of a lone table of idempotency records.
-pub const RECORDS: &str = "records";
+/// The name of the built-in table mapping for a database that has only a table of idempotency records.
+pub const IDEMPOTENCY_ONLY_MAPPING_NAME: &str = "records";
 
-const RECORDS_FILE: &str = include_str!("../../../queries/records/mapping.toml");
-const RECORDS_TABLE: &str = "idempotency_records";
-const RECORDS_COLUMNS: &str =
+const IDEMPOTENCY_ONLY_MAPPING_TOML: &str = include_str!("../../../queries/records/mapping.toml");
+const IDEMPOTENCY_RECORDS_TABLE: &str = "idempotency_records";
+const IDEMPOTENCY_RECORDS_COLUMNS: &str =
     "key user_id request_hash status response_code response_body created_at locked_at";
 
-/// The tables and columns that a database must have. The rest of the mapping is used as far as it is there.
-const RECOGNISED_BY: &[(&str, &str)] = &[
+/// The tables and columns that a database must have for the built-in table mapping. The mapping's other tables and
+/// columns are used where they exist.
+const REQUIRED_REFERENCE_COLUMNS: &[(&str, &str)] = &[
     (
         "idempotency_keys",
         "scope key fingerprint status recovery_point locked_until locked_by attempt response_code",
@@ -41,72 +42,91 @@ const RECOGNISED_BY: &[(&str, &str)] = &[
     ("settlement_lines", "provider_ref"),
 ];
 
-/// The mapping as its file has it.
-pub fn mapping() -> &'static Mapping {
-    static MAPPING: LazyLock<Mapping> = LazyLock::new(|| read(FILE).0);
-    &MAPPING
+/// Returns the built-in reference mapping exactly as its TOML file defines it.
+pub fn reference_mapping() -> &'static Mapping {
+    static PARSED_REFERENCE_MAPPING: LazyLock<Mapping> =
+        LazyLock::new(|| parse_mapping_toml(REFERENCE_MAPPING_TOML).0);
+    &PARSED_REFERENCE_MAPPING
 }
 
-/// The mapping of a lone table of idempotency records.
-pub fn records() -> &'static Mapping {
-    static MAPPING: LazyLock<Mapping> = LazyLock::new(|| read(RECORDS_FILE).0);
-    &MAPPING
+/// Returns the built-in table mapping for a database that has only a table of idempotency records.
+pub fn idempotency_only_mapping() -> &'static Mapping {
+    static PARSED_IDEMPOTENCY_ONLY_MAPPING: LazyLock<Mapping> =
+        LazyLock::new(|| parse_mapping_toml(IDEMPOTENCY_ONLY_MAPPING_TOML).0);
+    &PARSED_IDEMPOTENCY_ONLY_MAPPING
 }
 
-fn read(text: &str) -> (Mapping, Vec<declared::Mistake>) {
-    let reading = declared::Reading::new(text);
-    let schemas = reading.top().section("schemas");
-    let mapping = schemas.and_then(|schemas| file::read("the built-in mapping", schemas).pop());
-    (mapping.unwrap_or_default(), reading.mistakes())
+fn parse_mapping_toml(text: &str) -> (Mapping, Vec<declared::TomlFileError>) {
+    let reading = declared::TomlReader::new(text);
+    let schemas = reading.root_table().read_subtable("schemas");
+    let mapping =
+        schemas.and_then(|schemas| file::parse_mappings("the built-in mapping", schemas).pop());
+    (mapping.unwrap_or_default(), reading.into_errors())
 }
 
-/// The mapping over the tables as `queries/reference/schema.sql` creates them, for when no database can be asked.
-pub fn schema() -> Schema {
-    let catalog = catalog::from_script(library::text("reference/schema.sql").unwrap_or_default());
-    fitted(catalog, WriteSupport::OneServer)
+/// Returns the built-in table mapping applied to the tables of `queries/reference/schema.sql`, for use when no database
+/// is available.
+pub fn reference_schema() -> Schema {
+    let catalog = catalog::catalog_from_create_table_sql(
+        library::sql_file_text("reference/schema.sql").unwrap_or_default(),
+    );
+    fit_built_in_mapping_to_catalog(catalog, DatabaseTopology::OneServer)
 }
 
-/// The built-in mapping whose tables a database has.
-pub(super) enum Recognised {
+/// The built-in table mapping that matches the tables of a database.
+pub(super) enum DetectedMapping {
     Reference(Box<Schema>),
     Records,
 }
 
-pub(super) async fn recognise(
-    writes: WriteSupport,
+pub(super) async fn detect_built_in_mapping(
+    writes: DatabaseTopology,
     reading: &mut impl Database,
-) -> Result<Recognised, StoreError> {
-    let names = mapping().tables.values().map(|table| table.from.clone());
-    let names = names.chain([RECORDS_TABLE.to_owned()]).collect();
-    let mut catalog = catalog::read(names, writes, reading).await?;
-    let has_records = catalog.remove(RECORDS_TABLE).is_some_and(|table| {
-        RECORDS_COLUMNS
-            .split(' ')
-            .all(|column| table.column(column).is_some())
-    });
-    match lacks(&catalog) {
-        None => Ok(Recognised::Reference(Box::new(fitted(catalog, writes)))),
-        Some(_) if has_records => Ok(Recognised::Records),
+) -> Result<DetectedMapping, StoreError> {
+    let names = reference_mapping()
+        .tables
+        .values()
+        .map(|table| table.from.clone());
+    let names = names
+        .chain([IDEMPOTENCY_RECORDS_TABLE.to_owned()])
+        .collect();
+    let mut catalog = catalog::read_catalog(names, writes, reading).await?;
+    let has_records = catalog
+        .remove(IDEMPOTENCY_RECORDS_TABLE)
+        .is_some_and(|table| {
+            IDEMPOTENCY_RECORDS_COLUMNS
+                .split(' ')
+                .all(|column| table.column(column).is_some())
+        });
+    match describe_missing_columns(&catalog) {
+        None => Ok(DetectedMapping::Reference(Box::new(
+            fit_built_in_mapping_to_catalog(catalog, writes),
+        ))),
+        Some(_) if has_records => Ok(DetectedMapping::Records),
         Some(why) => Err(StoreError::CannotAnswer { why }),
     }
 }
 
-/// The mapping without the optional tables and columns that the database lacks.
-fn fitted(catalog: Catalog, writes: WriteSupport) -> Schema {
-    let mut mapping = mapping().clone();
+/// Returns the built-in table mapping without the optional tables and columns that the database lacks.
+fn fit_built_in_mapping_to_catalog(catalog: Catalog, writes: DatabaseTopology) -> Schema {
+    let mut mapping = reference_mapping().clone();
     mapping.tables.retain(|relation, table| {
         let Some(found) = catalog.get(&table.from) else {
             return false;
         };
-        for (role, kind, required) in relation.roles() {
+        for (role, kind, required) in relation.column_roles() {
             let is_column = matches!(
                 kind,
-                Kind::Id | Kind::Text | Kind::ProviderKey | Kind::Number | Kind::Time
+                ColumnRoleKind::Id
+                    | ColumnRoleKind::Text
+                    | ColumnRoleKind::ProviderKey
+                    | ColumnRoleKind::Number
+                    | ColumnRoleKind::Time
             );
             if is_column
                 && !required
                 && table
-                    .column(role)
+                    .column_name_for_role(role)
                     .is_some_and(|column| found.column(column).is_none())
             {
                 table.roles.remove(*role);
@@ -115,14 +135,14 @@ fn fitted(catalog: Catalog, writes: WriteSupport) -> Schema {
         true
     });
     let mut schema = Schema::new(mapping, catalog, writes);
-    schema.shipped_indexes = library::text("reference/indexes.sql");
+    schema.shipped_indexes = library::sql_file_text("reference/indexes.sql");
     schema
 }
 
-/// What the built-in mapping needs and this database has not; `None` when it has all.
-fn lacks(catalog: &Catalog) -> Option<String> {
+/// Describes the columns that the built-in mapping needs and this database lacks. Returns `None` if none is missing.
+fn describe_missing_columns(catalog: &Catalog) -> Option<String> {
     let columns = || {
-        RECOGNISED_BY
+        REQUIRED_REFERENCE_COLUMNS
             .iter()
             .flat_map(|(table, columns)| columns.split(' ').map(move |column| (*table, column)))
     };
@@ -155,8 +175,11 @@ mod tests {
 
     #[test]
     fn the_file_has_no_mistake() {
-        for (file, name) in [(FILE, NAME), (RECORDS_FILE, RECORDS)] {
-            let (mapping, mistakes) = read(file);
+        for (file, name) in [
+            (REFERENCE_MAPPING_TOML, REFERENCE_MAPPING_NAME),
+            (IDEMPOTENCY_ONLY_MAPPING_TOML, IDEMPOTENCY_ONLY_MAPPING_NAME),
+        ] {
+            let (mapping, mistakes) = parse_mapping_toml(file);
             assert_eq!(mistakes, Vec::new());
             assert_eq!(mapping.name, name);
         }
@@ -164,18 +187,24 @@ mod tests {
 
     #[test]
     fn what_is_missing_is_named_unless_it_is_nearly_everything() {
-        let mut catalog = catalog::from_script(library::text("reference/schema.sql").unwrap());
-        assert_eq!(lacks(&catalog), None);
+        let mut catalog = catalog::catalog_from_create_table_sql(
+            library::sql_file_text("reference/schema.sql").unwrap(),
+        );
+        assert_eq!(describe_missing_columns(&catalog), None);
         catalog
             .get_mut("idempotency_keys")
             .unwrap()
             .columns
             .retain(|column| column.name != "fingerprint");
         assert!(
-            lacks(&catalog)
+            describe_missing_columns(&catalog)
                 .unwrap()
                 .contains("but lack idempotency_keys.fingerprint. Add")
         );
-        assert!(lacks(&Catalog::new()).unwrap().contains("unstuck init"));
+        assert!(
+            describe_missing_columns(&Catalog::new())
+                .unwrap()
+                .contains("unstuck init")
+        );
     }
 }

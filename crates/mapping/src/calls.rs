@@ -2,8 +2,8 @@
 
 use super::statement::Checked;
 
-/// Each takes one order, a `jsonb`, and answers with one row.
-pub const CALLS: &[&str] = &[
+/// The names of the guarded database functions. Each takes one `jsonb` argument and returns one row.
+pub const GUARDED_FUNCTIONS: &[&str] = &[
     "do_intent",
     "do_evidence",
     "do_adopt",
@@ -28,15 +28,15 @@ pub const CALLS: &[&str] = &[
     "do_save_live_state",
 ];
 
-/// The statement that calls a function.
-pub fn call(name: &str) -> Result<Checked, String> {
-    if !CALLS.contains(&name) {
+/// Returns the SQL statement that calls one of the guarded database functions.
+pub fn guarded_function_statement(name: &str) -> Result<Checked, String> {
+    if !GUARDED_FUNCTIONS.contains(&name) {
         return Err(format!(
             "{name} is not one of the functions in schema unstuck that make changes."
         ));
     }
     let answer = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back";
-    Ok(Checked::written(
+    Ok(Checked::from_generated_sql(
         name,
         format!("{answer} FROM unstuck.{name}($1::jsonb) AS d"),
         "$1",

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::sql::quoted;
+use super::sql::quote_identifier;
 use crate::database::Database;
 use monitor::store_error::StoreError;
 
-const TABLES: &str = include_str!("catalog.sql");
+const CATALOG_TABLES_SQL: &str = include_str!("catalog.sql");
 
-/// Those of the same tables that Citus keeps several copies of.
-const REPLICATED: &str = include_str!("replicated.sql");
+/// The query that finds the mapped tables of which Citus keeps several copies.
+const REPLICATED_TABLES_SQL: &str = include_str!("replicated.sql");
 
-/// Tables by the names that the mapping gives them.
+/// The tables from PostgreSQL's catalogue, keyed by the names that the table mapping uses for them.
 pub(super) type Catalog = BTreeMap<String, CatalogTable>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -44,25 +44,30 @@ pub(super) struct CatalogColumn {
     pub has_default: bool,
 }
 
-/// Whether the server can write a service's row and the log in one commit.
+/// Whether the database server can write a row of the payment service and the audit log in one commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WriteSupport {
+pub enum DatabaseTopology {
     OneServer,
-    /// Citus: the rows are on workers, and the log is on the coordinator.
+    /// The database is a Citus cluster: the service's rows are on worker nodes, and the audit log is on the
+    /// coordinator.
     Distributed,
 }
 
 impl CatalogTable {
-    /// The name with its schema, quoted.
-    pub(super) fn whole_name(&self) -> String {
-        format!("{}.{}", quoted(&self.schema), quoted(&self.name))
+    /// Returns the table's quoted, schema-qualified name.
+    pub(super) fn qualified_name(&self) -> String {
+        format!(
+            "{}.{}",
+            quote_identifier(&self.schema),
+            quote_identifier(&self.name)
+        )
     }
 
     pub(super) fn column(&self, name: &str) -> Option<&CatalogColumn> {
         self.columns.iter().find(|column| column.name == name)
     }
 
-    /// The names of the columns, for a message about one that is not there.
+    /// Returns the comma-separated column names, for an error message about a missing column.
     pub(super) fn column_names(&self) -> String {
         self.columns
             .iter()
@@ -73,19 +78,19 @@ impl CatalogTable {
 }
 
 /// Reads the tables of these names from the catalogue, which locks none of them.
-pub(super) async fn read(
+pub(super) async fn read_catalog(
     names: Vec<String>,
-    writes: WriteSupport,
+    writes: DatabaseTopology,
     reading: &mut impl Database,
 ) -> Result<Catalog, StoreError> {
     let given = [names];
-    let tables: Value = reading.fetch_document(TABLES, &given).await?;
+    let tables: Value = reading.fetch_document(CATALOG_TABLES_SQL, &given).await?;
     let mut catalog: Catalog =
         serde_json::from_value(tables).map_err(|error| StoreError::CannotAnswer {
             why: format!("the server's catalogue could not be read: {error}"),
         })?;
-    if writes == WriteSupport::Distributed {
-        let replicated: Vec<String> = reading.fetch_texts(REPLICATED, &given).await?;
+    if writes == DatabaseTopology::Distributed {
+        let replicated: Vec<String> = reading.fetch_texts(REPLICATED_TABLES_SQL, &given).await?;
         for (name, table) in &mut catalog {
             table.is_replicated = replicated.contains(name);
         }
@@ -93,13 +98,13 @@ pub(super) async fn read(
     Ok(catalog)
 }
 
-/// Returns the columns of those of these tables that the login's search path has.
-pub async fn columns_of(
+/// Returns the column names of each given table that is on the database user's search path.
+pub async fn read_table_columns(
     tables: &[&str],
     reading: &mut impl Database,
 ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
-    let names = tables.iter().map(|table| quoted(table)).collect();
-    let found = read(names, WriteSupport::OneServer, reading).await?;
+    let names = tables.iter().map(|table| quote_identifier(table)).collect();
+    let found = read_catalog(names, DatabaseTopology::OneServer, reading).await?;
     let with_columns = found.into_values().map(|table| {
         let columns = table.columns.into_iter().map(|column| column.name);
         (table.name, columns.collect())
@@ -108,7 +113,7 @@ pub async fn columns_of(
 }
 
 /// The tables of a script of `CREATE TABLE` statements with one column a line, as they would be in schema `public`.
-pub(super) fn from_script(script: &str) -> Catalog {
+pub(super) fn catalog_from_create_table_sql(script: &str) -> Catalog {
     let tables = script
         .split("CREATE TABLE ")
         .skip(1)
@@ -121,14 +126,14 @@ pub(super) fn from_script(script: &str) -> Catalog {
                 is_remote: false,
                 is_replicated: false,
                 has_triggers: false,
-                columns: body.lines().filter_map(column_of).collect(),
+                columns: body.lines().filter_map(parse_column_definition).collect(),
             };
             Some((name.to_owned(), table))
         });
     tables.collect()
 }
 
-fn column_of(line: &str) -> Option<CatalogColumn> {
+fn parse_column_definition(line: &str) -> Option<CatalogColumn> {
     let definition = line.split("--").next()?;
     let mut words = definition.split_whitespace();
     let name = words

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::statement::Checked;
 
 /// The columns of a result, by name, each with the name of its PostgreSQL type.
-pub type Columns = BTreeMap<String, String>;
+pub type ResultColumnTypes = BTreeMap<String, String>;
 
 /// A read-only transaction. Where a method takes `arrays`, each is one `text[]` parameter.
 pub trait Database {
@@ -43,7 +43,7 @@ pub trait Database {
     fn describe(
         &mut self,
         checked: &Checked,
-    ) -> impl Future<Output = Result<Columns, StoreError>> + Send;
+    ) -> impl Future<Output = Result<ResultColumnTypes, StoreError>> + Send;
 
     /// Plans a query without running it, and returns the lines of the plan.
     fn plan(

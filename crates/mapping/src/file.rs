@@ -8,44 +8,49 @@ use std::collections::BTreeMap;
 
 use declared::Section;
 
-use super::{Mapping, Planning, Relation};
+use super::{Mapping, PlanCacheMode, Relation};
 
-pub use application::LONGEST_TIMEOUT;
+pub use application::MAX_COMMAND_TIMEOUT;
 
-/// Reads every schema. `file` is the name that messages give the configuration.
-pub fn read(file: &str, section: Section<'_>) -> Vec<Mapping> {
-    let named = section.named_sections().into_iter();
+/// Parses the table mapping of every `[schemas.NAME]` section. `file` is the configuration's name in error messages.
+pub fn parse_mappings(file: &str, section: Section<'_>) -> Vec<Mapping> {
+    let named = section.into_named_subtables().into_iter();
     named
-        .map(|(name, section)| one(file, name.into_inner(), section))
+        .map(|(name, section)| parse_mapping(file, name.into_inner(), section))
         .collect()
 }
 
-fn one(file: &str, name: String, mut section: Section<'_>) -> Mapping {
+fn parse_mapping(file: &str, name: String, mut section: Section<'_>) -> Mapping {
     let not_confirmed = section
-        .texts("not_confirmed")
+        .read_string_list("not_confirmed")
         .map(toml::Spanned::into_inner)
         .unwrap_or_default();
     let ignored_tables = section
-        .texts("ignored_tables")
+        .read_string_list("ignored_tables")
         .map(toml::Spanned::into_inner)
         .unwrap_or_default();
-    let plans = section.parsed("plans", |word| match word {
-        "kept" => Ok(Planning::Kept),
-        "as_needed" => Ok(Planning::AsNeeded),
+    let plans = section.parse_string("plans", |word| match word {
+        "kept" => Ok(PlanCacheMode::Kept),
+        "as_needed" => Ok(PlanCacheMode::AsNeeded),
         _ => Err("must be \"as_needed\" or \"kept\"".to_owned()),
     });
-    section.require("tables");
+    section.require_key("tables");
     let mut tables = BTreeMap::new();
     for (name, section) in section
-        .section("tables")
-        .map(Section::named_sections)
+        .read_subtable("tables")
+        .map(Section::into_named_subtables)
         .unwrap_or_default()
     {
         match name.get_ref().parse::<Relation>().ok() {
-            Some(relation) => drop(tables.insert(relation, table::read(relation, section))),
-            None => section.wrong(
+            Some(relation) => {
+                drop(tables.insert(relation, table::parse_table_mapping(relation, section)));
+            }
+            None => section.report_error(
                 &name.span(),
-                format!("unknown table. Use one of {}", Relation::words().join(", ")),
+                format!(
+                    "unknown table. Use one of {}",
+                    Relation::all_names().join(", ")
+                ),
             ),
         }
     }
@@ -59,12 +64,12 @@ fn one(file: &str, name: String, mut section: Section<'_>) -> Mapping {
         not_confirmed,
         ignored_tables,
     };
-    for (line, what) in table::mistakes(&mapping) {
-        section.wrong_on_line(line, what);
+    for (line, what) in table::find_missing_column_role_errors(&mapping) {
+        section.report_error_on_line(line, what);
     }
     mapping.finish = section
-        .section("finish")
-        .map(|finish| finish::read(&mapping, finish));
-    section.close();
+        .read_subtable("finish")
+        .map(|finish| finish::parse_finish_config_section(&mapping, finish));
+    section.report_unknown_keys();
     mapping
 }

@@ -18,46 +18,50 @@ mod warnings;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::schema::column_sql;
-use super::sql::literal;
-use super::{Mapping, Placed, Relation, Source};
-use payments::application::Application;
-use payments::terms::StagingCharges;
+use super::sql::quote_literal;
+use super::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
+use payments::application::FinishViaApplicationConfig;
+use payments::terms::ChargeModesAllowedInStaging;
 use payments::time::Seconds;
 
-pub(super) use check::check;
-pub(super) use effects::effects;
-pub use expression::{Expression, FUNCTIONS};
-pub(super) use fit::{constant_checks, describe_expressions};
-pub use function::own_row;
-pub(super) use function::{lock_body, write_body, writes_body};
-pub use rehearsal::{ColumnQuery, StatementQueries};
-pub use render::{ColumnValue, VALUES, placeholder_values};
-pub(super) use same_row::SameRow;
-pub use statement::{Statement, Target, statements};
-pub(super) use statement::{leased_relation, payment_row};
-pub use value::{Piece, Placeholder, Value, pieces};
-pub(super) use warnings::warnings;
+pub(super) use check::check_finish_config;
+pub(super) use effects::direct_write_effects;
+pub use expression::{ALLOWED_FUNCTIONS, Expression};
+pub(super) use fit::{constant_checks_sql, fetch_expression_types};
+pub use function::target_row_condition;
+pub(super) use function::{
+    can_write_function_body, lock_rows_function_body, write_rows_function_body,
+};
+pub use rehearsal::{DryRunColumnQuery, DryRunStatementQueries};
+pub use render::{ColumnValue, PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
+pub(super) use same_row::DuplicateRowCheck;
+pub use statement::{WriteStatement, WriteTarget, direct_write_statements};
+pub(super) use statement::{find_table_with_lease, payment_row_insert_timing};
+pub use value::{ConfiguredValue, Placeholder, TemplatePiece, split_template};
+pub(super) use warnings::finish_config_warnings;
 
-/// The role of the payments that holds, as JSON text, the columns that the application's step names. No configuration sets it.
-pub(super) const STEP_COLUMNS: &str = "step_columns";
+/// The internal column role of the payments table that holds, as JSON text, the columns which the application's
+/// instruction or command refers to. No configuration sets it.
+pub(super) const INSTRUCTION_COLUMNS_ROLE: &str = "step_columns";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finish {
-    pub late_worker: LateWorker,
-    pub staging_charges: StagingCharges,
-    pub steps: BTreeMap<Step, Writes>,
-    /// The application's own step, which takes the place of `adopt`.
-    pub application: Option<Application>,
-    /// The keys and values of its section, without their layout.
+pub struct FinishConfig {
+    pub late_worker: LateWorkerBehaviour,
+    pub staging_charges: ChargeModesAllowedInStaging,
+    pub steps: BTreeMap<DirectWriteAction, ConfiguredTableWrites>,
+    /// How the team's application marks a payment as paid itself. This takes the place of `[finish.adopt]`.
+    pub application: Option<FinishViaApplicationConfig>,
+    /// The keys and values of the `[finish]` section, without their layout.
     pub definition: String,
 }
 
-/// What happens when a worker that lost its lease writes after a resume. The console cannot see this, so the mapping says it.
+/// What happens when a service worker that lost its lease writes after the payment was resumed. The console cannot
+/// detect this, so the table mapping declares it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LateWorker {
-    /// Its last write checks the status, hits a unique index or is SERIALIZABLE.
+pub enum LateWorkerBehaviour {
+    /// The late worker's last write checks the status, hits a unique index or is SERIALIZABLE.
     Guarded,
-    /// It would overwrite the resume, and is gone this long after its lease.
+    /// The late worker would overwrite the resume, and has stopped this long after its lease ended.
     LivesFor(Seconds),
 }
 
@@ -65,7 +69,7 @@ pub enum LateWorker {
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantArray,
 )]
 #[strum(serialize_all = "snake_case")]
-pub enum Step {
+pub enum DirectWriteAction {
     Adopt,
     /// Also finishes a payment as reversed or as not charged.
     Fail,
@@ -73,89 +77,98 @@ pub enum Step {
     Release,
 }
 
-/// What one step writes.
+/// The updates and inserts that one step of `[finish]` makes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Writes {
-    pub updates: BTreeMap<Relation, Row>,
-    pub inserts: Vec<Insert>,
+pub struct ConfiguredTableWrites {
+    pub updates: BTreeMap<Relation, RowValues>,
+    pub inserts: Vec<RowInsert>,
     pub line: usize,
 }
 
-/// Values by the names of their columns.
+/// The values that `[finish]` writes to one row, by column name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Row {
-    pub values: BTreeMap<String, Value>,
+pub struct RowValues {
+    pub values: BTreeMap<String, ConfiguredValue>,
     pub line: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Insert {
+pub struct RowInsert {
     /// The table as SQL names it.
     pub table: String,
-    pub row: Row,
+    pub row: RowValues,
     /// The states of the payment from which the row is inserted; empty for all.
     pub only_from: Vec<String>,
 }
 
-impl Step {
+impl DirectWriteAction {
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 
-    pub(crate) fn ends_operation(self) -> bool {
+    pub(crate) fn marks_paid_or_failed(self) -> bool {
         matches!(self, Self::Adopt | Self::Fail)
     }
 }
 
-impl Finish {
-    /// The tables that rows are inserted into, each with its line.
-    pub(super) fn inserted_tables(&self) -> impl Iterator<Item = (usize, &str)> {
+impl FinishConfig {
+    /// Returns the tables that `[finish]` inserts rows into, each with its line in the configuration.
+    pub(super) fn insert_target_tables(&self) -> impl Iterator<Item = (usize, &str)> {
         let inserts = self.steps.values().flat_map(|writes| &writes.inserts);
         inserts.map(|insert| (insert.row.line, insert.table.as_str()))
     }
 }
 
-/// The application's own step, if the mapping declares one. It applies on every kind of server.
-pub(super) fn application(mapping: &Mapping) -> Option<&Application> {
+/// Returns how the team's application marks a payment as paid itself, if the table mapping declares that. This applies
+/// on every kind of database server.
+pub(super) fn application_mark_paid_config(
+    mapping: &Mapping,
+) -> Option<&FinishViaApplicationConfig> {
     mapping.finish.as_ref()?.application.as_ref()
 }
 
-/// Adds the role [`STEP_COLUMNS`], so that its columns are checked and read like those of any other role.
-pub(super) fn add_step_columns(mapping: &mut Mapping) {
-    let columns: BTreeSet<&str> = application(mapping)
+/// Adds the column role [`INSTRUCTION_COLUMNS_ROLE`] to the table mapping, so that its columns are checked and read like those
+/// of any other role.
+pub(super) fn add_instruction_columns_role(mapping: &mut Mapping) {
+    let columns: BTreeSet<&str> = application_mark_paid_config(mapping)
         .into_iter()
-        .flat_map(Application::columns)
+        .flat_map(FinishViaApplicationConfig::referenced_payment_columns)
         .collect();
     let pairs: Vec<String> = columns
         .into_iter()
-        .map(|column| format!("{}, {}::text", literal(column), column_sql(column)))
+        .map(|column| format!("{}, {}::text", quote_literal(column), column_sql(column)))
         .collect();
     if let Some(payments) = mapping.tables.get_mut(&Relation::Payments)
         && !pairs.is_empty()
     {
-        let placed = Placed {
-            source: Source::Sql(format!("jsonb_build_object({})::text", pairs.join(", "))),
+        let placed = ColumnSourceWithConfigLine {
+            source: ColumnRoleSource::Sql(format!(
+                "jsonb_build_object({})::text",
+                pairs.join(", ")
+            )),
             line: payments.line,
         };
-        payments.roles.insert(STEP_COLUMNS.to_owned(), placed);
+        payments
+            .roles
+            .insert(INSTRUCTION_COLUMNS_ROLE.to_owned(), placed);
     }
 }
 
 /// The tables that `[finish]` inserts into, whether or not they are mapped.
-pub(super) fn other_tables(mapping: &Mapping) -> impl Iterator<Item = String> {
+pub(super) fn configured_insert_table_names(mapping: &Mapping) -> impl Iterator<Item = String> {
     mapping
         .finish
         .iter()
-        .flat_map(Finish::inserted_tables)
+        .flat_map(FinishConfig::insert_target_tables)
         .map(|(_, table)| table.to_owned())
 }
 
 /// Whether `[finish.adopt]` has `insert.payments`, which says that a record may have no payment row yet.
-pub(super) fn inserts_payment_by_name(mapping: &Mapping) -> bool {
+pub(super) fn declares_payment_insert(mapping: &Mapping) -> bool {
     let adopt = mapping
         .finish
         .as_ref()
-        .and_then(|finish| finish.steps.get(&Step::Adopt));
+        .and_then(|finish| finish.steps.get(&DirectWriteAction::Adopt));
     let payments = mapping.tables.get(&Relation::Payments);
     adopt.zip(payments).is_some_and(|(adopt, payments)| {
         adopt

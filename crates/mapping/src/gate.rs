@@ -11,18 +11,19 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Tokenizer, Whitespace};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum SqlTextKind {
     Select,
     Condition,
     /// The name of a table or view.
     Table,
     /// A rule file: one SELECT that may use `$1`, `$2` and `$3`, and may end with a semicolon.
     Rule,
-    /// A file that replaces a built-in query: the same, with the parameters `$1` to `$9` in its own casts.
+    /// A file that replaces a built-in query. It is like a rule file, but may use the parameters `$1` to `$9`, which it
+    /// casts itself.
     Query,
 }
 
-/// The parameters of a rule: number, name and type.
+/// The SQL parameters that a rule's query may use, each with its number, name and type.
 const RULE_PARAMETERS: &[(u16, &str, &str)] = &[
     (1, "$1", "timestamptz"),
     (2, "$2", "timestamptz"),
@@ -30,67 +31,69 @@ const RULE_PARAMETERS: &[(u16, &str, &str)] = &[
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Passed {
+pub struct ValidatedSql {
     pub text: String,
-    pub calls: Vec<Call>,
-    /// The numbers of the parameters that it uses. Only a rule has any.
+    pub calls: Vec<SqlFunctionCall>,
+    /// The numbers of the parameters that the SQL uses. Only a rule has any.
     pub parameters: Vec<u16>,
 }
 
-/// A name with a parenthesis after it: a function, if the catalogue knows one.
+/// A name that is followed by a parenthesis in SQL. It is a function call if PostgreSQL's catalogue has a function of
+/// that name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Call {
+pub struct SqlFunctionCall {
     pub schema: Option<String>,
     pub name: String,
-    pub at: Place,
+    pub at: SqlPosition,
 }
 
-/// Line and column, from 1.
+/// A line and a column in an SQL text, both counted from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place {
+pub struct SqlPosition {
     pub line: u64,
     pub column: u64,
 }
 
-/// Why a text did not pass, and what to write instead.
+/// The reason why an SQL text failed validation, and what to write instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refused {
-    pub at: Place,
+pub struct SqlRejection {
+    pub at: SqlPosition,
     pub why: String,
 }
 
 /// Limits on length and nesting depth, beyond which parsing would overflow a thread's stack.
-pub const MOST_WORDS: usize = 2_000;
-const DEEPEST: usize = 12;
+pub const MAX_TOKENS: usize = 2_000;
+const MAX_NESTING_DEPTH: usize = 12;
 
 /// Keywords that change data. A read never needs them, even as names.
-const VERBS: &str =
+const WRITE_KEYWORDS: &str =
     "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREPARE SHARE TRUNCATE UPDATE";
 
 /// Reads a text of a mapping, or a rule file.
 ///
 /// # Errors
 /// It is not one SELECT, condition or name, or holds what PostgreSQL could read in another way.
-pub fn read(form: Form, text: &str) -> Result<Passed, Refused> {
+pub fn validate_sql(form: SqlTextKind, text: &str) -> Result<ValidatedSql, SqlRejection> {
     // Texts stay as they are written, with their doubled quotes.
     let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
         .with_unescape(false)
         .tokenize_with_location();
-    let mut tokens = tokens.map_err(|error| refused(error.location, error.message))?;
-    if matches!(form, Form::Rule | Form::Query) {
+    let mut tokens =
+        tokens.map_err(|error| sql_rejection_at_position(error.location, error.message))?;
+    if matches!(form, SqlTextKind::Rule | SqlTextKind::Query) {
         remove_final_semicolon(&mut tokens);
     }
-    small_enough(&tokens)?;
-    let passed = Passed {
-        text: joined(form, &tokens)?,
-        calls: calls(&tokens),
+    check_length_and_depth(&tokens)?;
+    let passed = ValidatedSql {
+        text: rebuild_sql_from_tokens(form, &tokens)?,
+        calls: collect_function_calls(&tokens),
         parameters: tokens
             .iter()
-            .filter_map(|token| parameter(form, &token.token))
+            .filter_map(|token| rule_parameter_for_token(form, &token.token))
             .map(|(number, ..)| number)
             .collect(),
     };
-    parse(form, tokens)?;
+    check_syntax(form, tokens)?;
     Ok(passed)
 }
 
@@ -106,9 +109,12 @@ fn remove_final_semicolon(tokens: &mut Vec<TokenWithSpan>) {
     }
 }
 
-/// The parameter that a token stands for, if this form may have it.
-fn parameter(form: Form, token: &Token) -> Option<(u16, &'static str, &'static str)> {
-    let (Form::Rule, Token::Placeholder(written)) = (form, token) else {
+/// Returns the rule parameter, such as `$1`, that a token stands for, if this kind of SQL text may have it.
+fn rule_parameter_for_token(
+    form: SqlTextKind,
+    token: &Token,
+) -> Option<(u16, &'static str, &'static str)> {
+    let (SqlTextKind::Rule, Token::Placeholder(written)) = (form, token) else {
         return None;
     };
     RULE_PARAMETERS
@@ -117,9 +123,9 @@ fn parameter(form: Form, token: &Token) -> Option<(u16, &'static str, &'static s
         .copied()
 }
 
-fn refused(at: Location, why: impl Into<String>) -> Refused {
-    Refused {
-        at: Place {
+fn sql_rejection_at_position(at: Location, why: impl Into<String>) -> SqlRejection {
+    SqlRejection {
+        at: SqlPosition {
             line: at.line.max(1),
             column: at.column.max(1),
         },
@@ -127,7 +133,7 @@ fn refused(at: Location, why: impl Into<String>) -> Refused {
     }
 }
 
-fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
+fn check_length_and_depth(tokens: &[TokenWithSpan]) -> Result<(), SqlRejection> {
     let mut depth = 0_usize;
     let words = tokens
         .iter()
@@ -138,8 +144,8 @@ fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
         } else if matches!(token.token, Token::RParen | Token::RBracket) {
             depth = depth.saturating_sub(1);
         }
-        if depth > DEEPEST || nth > MOST_WORDS {
-            return Err(refused(
+        if depth > MAX_NESTING_DEPTH || nth > MAX_TOKENS {
+            return Err(sql_rejection_at_position(
                 token.span.start,
                 "this SQL is too long or too deeply nested. Put it in a view, and use the \
                  view's name",
@@ -151,10 +157,13 @@ fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
 
 /// Joins the tokens into one text, provided that PostgreSQL tokenises it the same way under any
 /// settings.
-fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
+fn rebuild_sql_from_tokens(
+    form: SqlTextKind,
+    tokens: &[TokenWithSpan],
+) -> Result<String, SqlRejection> {
     let (mut text, mut unquoted) = (String::new(), String::new());
     for token in tokens {
-        let wrong = |why: String| Err(refused(token.span.start, why));
+        let wrong = |why: String| Err(sql_rejection_at_position(token.span.start, why));
         let comment = matches!(
             token.token,
             Token::Whitespace(
@@ -163,10 +172,10 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
         );
         let word = if comment {
             " ".to_owned()
-        } else if let Some((_, name, kind)) = parameter(form, &token.token) {
+        } else if let Some((_, name, kind)) = rule_parameter_for_token(form, &token.token) {
             // With its type, a parameter means the same whether or not a value is bound to it.
             format!("{name}::{kind} ")
-        } else if let Some(why) = warning(form, &token.token, &unquoted) {
+        } else if let Some(why) = token_rejection_reason(form, &token.token, &unquoted) {
             return wrong(why);
         } else {
             token.token.to_string()
@@ -187,17 +196,17 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
 }
 
 /// Returns why a token is ambiguous or not allowed here. `before` is the text that precedes it.
-fn warning(form: Form, token: &Token, before: &str) -> Option<String> {
-    if let (Form::Query, Token::Placeholder(name)) = (form, token) {
+fn token_rejection_reason(form: SqlTextKind, token: &Token, before: &str) -> Option<String> {
+    if let (SqlTextKind::Query, Token::Placeholder(name)) = (form, token) {
         let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);
         return (!is_parameter).then(|| format!("a query has no parameter {token}"));
     }
-    if form == Form::Rule && *token == Token::SemiColon {
+    if form == SqlTextKind::Rule && *token == Token::SemiColon {
         return Some(
             "a rule must be a single SELECT. Put the second query in its own file".to_owned(),
         );
     }
-    if form == Form::Rule && matches!(token, Token::Placeholder(_)) {
+    if form == SqlTextKind::Rule && matches!(token, Token::Placeholder(_)) {
         return Some(format!("a rule has no parameter {token}. Use $1, $2 or $3"));
     }
     if let Token::SingleQuotedString(text) = token {
@@ -206,7 +215,7 @@ fn warning(form: Form, token: &Token, before: &str) -> Option<String> {
         return text.contains(['\\', '\0']).then(|| why.to_owned());
     }
     let Token::Word(word) = token else {
-        return (!is_plain(token)).then(|| {
+        return (!is_allowed_non_word_token(token)).then(|| {
             format!(
                 "{token} is not supported in a rule or a mapping. Put this SQL in a view instead"
             )
@@ -219,11 +228,11 @@ fn warning(form: Form, token: &Token, before: &str) -> Option<String> {
     }
     let word = word.value.to_uppercase();
     let what = match form {
-        Form::Rule => "rule",
-        Form::Query => "query",
-        Form::Select | Form::Condition | Form::Table => "description",
+        SqlTextKind::Rule => "rule",
+        SqlTextKind::Query => "query",
+        SqlTextKind::Select | SqlTextKind::Condition | SqlTextKind::Table => "description",
     };
-    VERBS.split(' ').any(|verb| verb == word).then(|| {
+    WRITE_KEYWORDS.split(' ').any(|verb| verb == word).then(|| {
         format!(
             "{word} is not allowed, because a {what} may only read. If it is a column name, \
              put it in double quotes"
@@ -231,18 +240,19 @@ fn warning(form: Form, token: &Token, before: &str) -> Option<String> {
     })
 }
 
-/// What may stand between names, numbers and texts: no semicolon, no parameter, no operator of others.
-const MARKS: &str =
+/// The punctuation and operators that may stand between names, numbers and strings. Semicolons, parameters and
+/// third-party operators are not among them.
+const ALLOWED_PUNCTUATION: &str =
     ", . ( ) [ ] :: = <> < > <= >= + - * / % & | || && ~ ~* !~ !~* -> ->> #> #>> @> <@ ? =>";
 
-fn is_plain(token: &Token) -> bool {
+fn is_allowed_non_word_token(token: &Token) -> bool {
     let written = token.to_string();
     matches!(token, Token::Number(_, false) | Token::Whitespace(_))
-        || MARKS.split(' ').any(|mark| mark == written)
+        || ALLOWED_PUNCTUATION.split(' ').any(|mark| mark == written)
 }
 
-/// Every name with a parenthesis after it, with its schema, as the catalogue spells them.
-fn calls(tokens: &[TokenWithSpan]) -> Vec<Call> {
+/// Returns every name that is followed by a parenthesis, with its schema, spelled as in PostgreSQL's catalogue.
+fn collect_function_calls(tokens: &[TokenWithSpan]) -> Vec<SqlFunctionCall> {
     let words: Vec<&TokenWithSpan> = tokens
         .iter()
         .filter(|token| !matches!(token.token, Token::Whitespace(_)))
@@ -270,22 +280,25 @@ fn calls(tokens: &[TokenWithSpan]) -> Vec<Call> {
         };
         let qualified = before(2).is_some_and(|token| token.token == Token::Period);
         let schema = if qualified { name(before(3)) } else { None };
-        calls.push(Call {
+        calls.push(SqlFunctionCall {
             schema,
             name: called,
-            at: refused(at.span.start, "").at,
+            at: sql_rejection_at_position(at.span.start, "").at,
         });
     }
     calls
 }
 
-/// The parser's reading: exactly one thing of this form, to the end of the text.
-fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
+/// Parses the tokens, and checks that the whole text is exactly one SELECT, condition or table name, as `form`
+/// requires.
+fn check_syntax(form: SqlTextKind, tokens: Vec<TokenWithSpan>) -> Result<(), SqlRejection> {
     let mut parser = Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens);
     let (parsed, wanted) = match form {
-        Form::Select | Form::Rule | Form::Query => (parser.parse_query().map(drop), "one SELECT"),
-        Form::Condition => (parser.parse_expr().map(drop), "one condition"),
-        Form::Table => (
+        SqlTextKind::Select | SqlTextKind::Rule | SqlTextKind::Query => {
+            (parser.parse_query().map(drop), "one SELECT")
+        }
+        SqlTextKind::Condition => (parser.parse_expr().map(drop), "one condition"),
+        SqlTextKind::Table => (
             parser.parse_object_name(false).map(drop),
             "the name of a table or view, or one SELECT",
         ),
@@ -293,11 +306,11 @@ fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
     let at = parser.peek_token_ref();
     match parsed {
         Ok(()) if at.token == Token::EOF => Ok(()),
-        Ok(()) => Err(refused(
+        Ok(()) => Err(sql_rejection_at_position(
             at.span.start,
             format!("unexpected {}. Write only {wanted}", at.token),
         )),
-        Err(ParserError::RecursionLimitExceeded) => Err(refused(
+        Err(ParserError::RecursionLimitExceeded) => Err(sql_rejection_at_position(
             at.span.start,
             "this SQL is too deeply nested. Put it in a view, and use the view's name",
         )),
@@ -308,7 +321,10 @@ fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
                 .split(" at Line")
                 .next()
                 .unwrap_or_default();
-            Err(refused(at.span.start, format!("{message}. Write {wanted}")))
+            Err(sql_rejection_at_position(
+                at.span.start,
+                format!("{message}. Write {wanted}"),
+            ))
         }
     }
 }

@@ -1,17 +1,23 @@
 //! Finds the indexes that a team's tables lack. It asks the planner, so an index counts however it
 //! is defined.
 
-use super::link::Link;
-use super::schema::source_sql;
-use super::sql::{CITEXT, quoted};
-use super::{Relation, Schema, Source, UNFINISHED};
+use super::link::PaymentToRecordLink;
+use super::schema::column_or_expression_sql;
+use super::sql::{CITEXT, quote_identifier};
+use super::{ColumnRoleSource, Relation, Schema, UNFINISHED_PAYMENT_STATES};
 use crate::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
-/// The role that an index is over, the states of its rows (none: all rows), and who needs it.
-const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
-    (Relation::Payments, "created_at", UNFINISHED, "each poll"),
+/// The indexes that the queries need. Each entry has the relation, the indexed role, the states of the indexed rows
+/// (empty for all rows), and what needs the index.
+const REQUIRED_INDEXES: &[(Relation, &str, &[&str], &str)] = &[
+    (
+        Relation::Payments,
+        "created_at",
+        UNFINISHED_PAYMENT_STATES,
+        "each poll",
+    ),
     (
         Relation::IdempotencyKeys,
         "created_at",
@@ -75,34 +81,36 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
     ),
 ];
 
-const ANY_INDEX: &str = "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)";
+const DISABLE_SEQSCAN_SQL: &str = "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)";
 
-/// On Citus the workers plan the scans. Only a `SET LOCAL` statement reaches them, and only after the first of these.
-const ANY_INDEX_ON_WORKERS: [&str; 2] = [
+/// The statements that turn off sequential scans on Citus, where the workers plan the scans. Only a `SET LOCAL`
+/// statement reaches the workers, and only after the first of these statements.
+const DISABLE_WORKER_SEQSCAN_SQL: [&str; 2] = [
     "SELECT pg_catalog.set_config('citus.propagate_set_commands', 'local', true)",
     "SET LOCAL enable_seqscan = off",
 ];
 
-/// What the planner adds to a scan that it was told to avoid, and the cost of about 10,000 rows: fewer need no index.
-const PENALTY: f64 = 1e10;
-const SMALL: f64 = 200.0;
+/// The cost that the planner adds to a scan that it was told to avoid. `SMALL_TABLE_SCAN_COST` is the cost of about
+/// 10,000 rows, below which no index is needed.
+const DISABLED_SCAN_COST: f64 = 1e10;
+const SMALL_TABLE_SCAN_COST: f64 = 200.0;
 
-const NAMED: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
+const EXISTING_INDEX_NAMES_SQL: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
     WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)";
 
 /// An index that the database lacks.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Index {
-    /// The statement that makes it.
+pub struct MissingIndex {
+    /// The SQL statement that creates the index.
     pub definition: String,
     pub why: String,
 }
 
 /// An index that the queries need.
-struct Need<'s> {
+struct RequiredIndex<'s> {
     relation: Relation,
-    /// Its columns or expressions.
-    over: Vec<Source>,
+    /// The columns or expressions that the index must cover.
+    over: Vec<ColumnRoleSource>,
     states: &'s [&'s str],
     who: &'s str,
 }
@@ -110,64 +118,69 @@ struct Need<'s> {
 pub async fn missing_indexes(
     schema: &Schema,
     reading: &mut impl Database,
-) -> Result<Vec<Index>, StoreError> {
+) -> Result<Vec<MissingIndex>, StoreError> {
     if let Some(script) = schema.shipped_indexes {
         if !schema.remote_tables().is_empty() {
             return Ok(Vec::new());
         }
-        let mut missing = missing_by_name(script, reading).await?;
+        let mut missing = missing_indexes_by_name(script, reading).await?;
         // Citus refuses a unique index that lacks the distribution column.
-        missing.retain(|index| !(schema.is_distributed() && index.definition.contains(" UNIQUE ")));
+        missing.retain(|index| {
+            !(schema.is_citus_coordinator() && index.definition.contains(" UNIQUE "))
+        });
         return Ok(missing);
     }
-    reading.fetch_texts(ANY_INDEX, &[]).await?;
-    if schema.is_distributed() {
-        for statement in ANY_INDEX_ON_WORKERS {
+    reading.fetch_texts(DISABLE_SEQSCAN_SQL, &[]).await?;
+    if schema.is_citus_coordinator() {
+        for statement in DISABLE_WORKER_SEQSCAN_SQL {
             reading.fetch_texts(statement, &[]).await?;
         }
     }
     let mut missing = Vec::new();
-    for need in needs(schema) {
-        missing.extend(missing_by_plan(schema, &need, reading).await?);
+    for need in required_indexes(schema) {
+        missing.extend(missing_indexes_by_explain(schema, &need, reading).await?);
     }
     Ok(missing)
 }
 
-fn needs(schema: &Schema) -> Vec<Need<'static>> {
-    let by_role = NEEDS.iter().filter_map(|(relation, role, states, who)| {
-        let table = schema.table(*relation)?;
-        let scope = table.source("scope").filter(|_| *role == "key");
-        let over = scope
-            .into_iter()
-            .chain([table.source(role)?])
-            .cloned()
-            .collect();
-        (states.is_empty() || states.iter().any(|state| table.has(state))).then_some(Need {
-            relation: *relation,
-            over,
-            states,
-            who,
-        })
-    });
-    let mut needs: Vec<Need<'_>> = by_role.collect();
-    let link = |relation, over| Need {
+fn required_indexes(schema: &Schema) -> Vec<RequiredIndex<'static>> {
+    let by_role = REQUIRED_INDEXES
+        .iter()
+        .filter_map(|(relation, role, states, who)| {
+            let table = schema.table(*relation)?;
+            let scope = table.column_role_source("scope").filter(|_| *role == "key");
+            let over = scope
+                .into_iter()
+                .chain([table.column_role_source(role)?])
+                .cloned()
+                .collect();
+            (states.is_empty() || states.iter().any(|state| table.has_column_role(state)))
+                .then_some(RequiredIndex {
+                    relation: *relation,
+                    over,
+                    states,
+                    who,
+                })
+        });
+    let mut needs: Vec<RequiredIndex<'_>> = by_role.collect();
+    let link = |relation, over| RequiredIndex {
         relation,
         over,
         states: &[],
         who: "each list",
     };
-    match schema.link() {
-        Link::None => {}
-        Link::Key { scope, key } => needs.push(link(
+    match schema.payment_to_record_link() {
+        PaymentToRecordLink::None => {}
+        PaymentToRecordLink::Key { scope, key } => needs.push(link(
             Relation::Payments,
             scope.into_iter().chain([key]).collect(),
         )),
-        Link::Shared { role, value } => {
+        PaymentToRecordLink::Shared { role, value } => {
             needs.push(link(Relation::Payments, vec![value]));
             if role != "provider_ref" {
                 let over = schema
-                    .bound(Relation::IdempotencyKeys)
-                    .source(role)
+                    .mapped_relation(Relation::IdempotencyKeys)
+                    .column_role_source(role)
                     .cloned();
                 needs.push(link(Relation::IdempotencyKeys, over.into_iter().collect()));
             }
@@ -176,23 +189,23 @@ fn needs(schema: &Schema) -> Vec<Need<'static>> {
     needs
 }
 
-async fn missing_by_plan(
+async fn missing_indexes_by_explain(
     schema: &Schema,
-    need: &Need<'_>,
+    need: &RequiredIndex<'_>,
     reading: &mut impl Database,
-) -> Result<Vec<Index>, StoreError> {
-    let bound = schema.bound(need.relation);
-    let from = schema.named_t(bound.table);
+) -> Result<Vec<MissingIndex>, StoreError> {
+    let bound = schema.mapped_relation(need.relation);
+    let from = schema.aliased_table_sql(bound.table);
     let columns: Vec<String> = need
         .over
         .iter()
         .filter_map(|source| {
-            let sql = if let Source::One(column) = source {
-                quoted(column)
+            let sql = if let ColumnRoleSource::One(column) = source {
+                quote_identifier(column)
             } else {
-                source_sql(source)?
+                column_or_expression_sql(source)?
             };
-            Some(if bound.type_of(source) == CITEXT {
+            Some(if bound.column_source_type(source) == CITEXT {
                 format!("lower({sql}::text)")
             } else {
                 sql
@@ -202,7 +215,7 @@ async fn missing_by_plan(
     if columns.is_empty() {
         return Ok(Vec::new());
     }
-    let only = (!need.states.is_empty()).then(|| bound.one_of(need.states));
+    let only = (!need.states.is_empty()).then(|| bound.any_state_condition(need.states));
     let equal = columns
         .iter()
         .map(|column| format!("{column} = (SELECT {column} FROM {from} WHERE false)"));
@@ -210,7 +223,7 @@ async fn missing_by_plan(
         .clone()
         .unwrap_or_else(|| equal.collect::<Vec<_>>().join(" AND "));
     let plan = reading
-        .plan(&Checked::written(
+        .plan(&Checked::from_generated_sql(
             "an index",
             format!("SELECT t FROM {from} WHERE {rows}"),
             "",
@@ -219,7 +232,7 @@ async fn missing_by_plan(
     let only = only
         .map(|only| format!(" WHERE {only}"))
         .unwrap_or_default();
-    let missing = tables_read_whole(&plan).into_iter().map(|read| {
+    let missing = large_seq_scanned_tables(&plan).into_iter().map(|read| {
         // A view takes no index, and a partitioned table none without a lock on all of it.
         let on = if bound.table.from.rsplit('.').next() == Some(read.as_str()) {
             &bound.table.from
@@ -230,7 +243,7 @@ async fn missing_by_plan(
             "CREATE INDEX CONCURRENTLY ON {on} ({}){only}",
             columns.join(", ")
         );
-        Index {
+        MissingIndex {
             definition,
             why: format!("without it, {} scans all of {on}", need.who),
         }
@@ -238,11 +251,12 @@ async fn missing_by_plan(
     Ok(missing.collect())
 }
 
-/// The indexes of a script that the database lacks. The script has a comment and a statement for each.
-async fn missing_by_name(
+/// Returns the indexes of an SQL script that the database lacks. The script has a comment and a statement for each
+/// index.
+async fn missing_indexes_by_name(
     script: &str,
     reading: &mut impl Database,
-) -> Result<Vec<Index>, StoreError> {
+) -> Result<Vec<MissingIndex>, StoreError> {
     let all = script
         .lines()
         .zip(script.lines().skip(1))
@@ -254,11 +268,11 @@ async fn missing_by_name(
                 .1
                 .split(' ')
                 .next()?;
-            Some((name.to_owned(), Index { definition, why }))
+            Some((name.to_owned(), MissingIndex { definition, why }))
         });
-    let (names, all): (Vec<String>, Vec<Index>) = all.unzip();
+    let (names, all): (Vec<String>, Vec<MissingIndex>) = all.unzip();
     let found: Vec<String> = reading
-        .fetch_texts(NAMED, std::slice::from_ref(&names))
+        .fetch_texts(EXISTING_INDEX_NAMES_SQL, std::slice::from_ref(&names))
         .await?;
     Ok(names
         .iter()
@@ -268,18 +282,19 @@ async fn missing_by_name(
         .collect())
 }
 
-/// The large tables that a plan reads whole. Citus shows the plan for one shard, after a line with the number of shards.
-fn tables_read_whole(plan: &[String]) -> Vec<String> {
+/// Returns the large tables that a query plan scans sequentially. Citus shows the plan for one shard, after a line with
+/// the number of shards.
+fn large_seq_scanned_tables(plan: &[String]) -> Vec<String> {
     let mut shards: Option<f64> = None;
     let mut tables = Vec::new();
     for line in plan {
         if let Some(count) = line.trim().strip_prefix("Task Count: ") {
             shards = count.parse().ok();
         }
-        let Some((scanned, cost)) = sequential_scan(line) else {
+        let Some((scanned, cost)) = parse_seq_scan_line(line) else {
             continue;
         };
-        if cost * shards.unwrap_or(1.0) > SMALL {
+        if cost * shards.unwrap_or(1.0) > SMALL_TABLE_SCAN_COST {
             let of_shard = scanned.rsplit_once('_').filter(|_| shards.is_some());
             tables.push(of_shard.map_or_else(
                 || scanned.to_owned(),
@@ -292,10 +307,10 @@ fn tables_read_whole(plan: &[String]) -> Vec<String> {
 }
 
 /// The table and the cost of a line such as `Seq Scan on transfers t  (cost=0.00..2041.00 rows=3 width=9)`.
-fn sequential_scan(line: &str) -> Option<(&str, f64)> {
+fn parse_seq_scan_line(line: &str) -> Option<(&str, f64)> {
     let (table, rest) = line.split_once("Seq Scan on ")?.1.split_once(' ')?;
     let cost: f64 = rest.split_once("..")?.1.split(' ').next()?.parse().ok()?;
-    Some((table, cost % PENALTY))
+    Some((table, cost % DISABLED_SCAN_COST))
 }
 
 #[cfg(test)]
@@ -306,13 +321,13 @@ mod tests {
     fn a_scan_of_one_shard_counts_for_all_shards_of_its_table() {
         let scan = "  ->  Seq Scan on card_payments_102012 t  (cost=10000000010.00..10000000060.04 rows=1 width=83)";
         let plan = |shards: u8| [format!("  Task Count: {shards}"), scan.to_owned()];
-        assert_eq!(tables_read_whole(&plan(32)), ["card_payments"]);
-        assert_eq!(tables_read_whole(&plan(2)), [""; 0]);
+        assert_eq!(large_seq_scanned_tables(&plan(32)), ["card_payments"]);
+        assert_eq!(large_seq_scanned_tables(&plan(2)), [""; 0]);
     }
 
     #[test]
     fn a_partition_on_one_server_keeps_its_name() {
         let plan = ["Seq Scan on payments_2024 t  (cost=0.00..2041.00 rows=3 width=9)".to_owned()];
-        assert_eq!(tables_read_whole(&plan), ["payments_2024"]);
+        assert_eq!(large_seq_scanned_tables(&plan), ["payments_2024"]);
     }
 }

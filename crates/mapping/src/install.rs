@@ -8,17 +8,18 @@ use std::fmt::Write as _;
 
 use strum::VariantArray as _;
 
-use super::finish::{self, SameRow, Statement, Step};
-use super::readiness::hidden_tables;
-use super::sql::{literal, quoted};
-use super::template::Templates;
-use super::vet::tables_read_by;
+use super::finish::{self, DirectWriteAction, DuplicateRowCheck, WriteStatement};
+use super::readiness::row_security_tables_sql;
+use super::sql::{quote_identifier, quote_literal};
+use super::template::QueryTemplates;
+use super::vet::referenced_table_names;
 use super::{Relation, Schema, catalog::CatalogTable};
 use crate::library;
-use crate::profile::Installed;
+use crate::profile::SchemaInstallLevel;
 
-/// The files of `queries/install/service` that are functions, with what they take and give. Each follows those that it calls.
-const READERS: &[(&str, &str, &str)] = &[
+/// The files of `queries/install/service` that are functions, with their argument types and result types. Each is
+/// listed after those that it calls.
+const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_version", "text, text", "text"),
     ("service_target", "text, text, text", "unstuck.target"),
     ("service_read_back", "text, text, text", "jsonb"),
@@ -36,36 +37,38 @@ const READERS: &[(&str, &str, &str)] = &[
     ),
 ];
 
-/// The settings under which the console reads too: a version is a hash over rows as text.
-const AS_READ: &str = "SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = 'ISO, MDY' \
+/// The session settings of the installed functions. The console reads with the same settings, because a version is a
+/// hash of rows as text.
+const FUNCTION_SESSION_SETTINGS: &str = "SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = 'ISO, MDY' \
     SET intervalstyle = 'postgres' SET extra_float_digits = 1 SET bytea_output = 'hex' SET jit = off";
 
-/// The functions and rights that a mapping needs.
+/// The SQL functions and privileges that have to be installed for a table mapping.
 #[derive(Debug)]
-pub struct Generated<'s> {
+pub struct GeneratedInstallSql<'s> {
     schema: &'s Schema,
-    functions: Vec<Function>,
-    statements: Vec<Statement>,
-    /// A hash over the functions, as a comment in each. A console acts only where the installed ones carry its own.
+    functions: Vec<GeneratedFunction>,
+    statements: Vec<WriteStatement>,
+    /// A hash of the generated functions, which each of them carries as a comment. The console makes changes only where
+    /// the installed functions carry the hash that it computes.
     mark: String,
 }
 
 #[derive(Debug)]
-struct Function {
+struct GeneratedFunction {
     name: &'static str,
-    /// What stands between the name and the body.
+    /// The part of the function's definition between its name and its body.
     head: String,
     body: String,
 }
 
-impl<'s> Generated<'s> {
+impl<'s> GeneratedInstallSql<'s> {
     pub fn new(schema: &'s Schema) -> Self {
         // These functions may read nothing of schema `unstuck` but the settlement reports.
         let mut for_functions = schema.clone();
         for_functions.is_for_functions = true;
-        let templates = Templates::new(&for_functions, Installed::No);
+        let templates = QueryTemplates::new(&for_functions, SchemaInstallLevel::No);
         let mut functions = Vec::new();
-        for (name, takes, gives) in READERS {
+        for (name, takes, gives) in READ_ONLY_SQL_FUNCTIONS {
             let nothing = |_| {
                 format!(
                     "SELECT (NULL::{}){} WHERE false",
@@ -74,58 +77,65 @@ impl<'s> Generated<'s> {
                 )
             };
             let body = templates
-                .fill(&format!("install/service/{name}.sql"))
+                .render_file(&format!("install/service/{name}.sql"))
                 .map_or_else(nothing, |select| select.sql().to_owned());
-            let (language, body) = if schema.is_distributed() {
-                ("plpgsql", dynamic::body(&body, takes, gives))
+            let (language, body) = if schema.is_citus_coordinator() {
+                (
+                    "plpgsql",
+                    dynamic::dynamic_sql_function_body(&body, takes, gives),
+                )
             } else {
                 ("sql", body)
             };
-            functions.push(Function {
+            functions.push(GeneratedFunction {
                 name,
                 head: format!(
-                    "({takes}) RETURNS {gives}\nLANGUAGE {language} STABLE SECURITY DEFINER {AS_READ}"
+                    "({takes}) RETURNS {gives}\nLANGUAGE {language} STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"
                 ),
                 body,
             });
         }
-        let writer = format!("LANGUAGE plpgsql SECURITY DEFINER {AS_READ} SET lock_timeout = '3s'");
-        functions.push(Function {
+        let writer = format!(
+            "LANGUAGE plpgsql SECURITY DEFINER {FUNCTION_SESSION_SETTINGS} SET lock_timeout = '3s'"
+        );
+        functions.push(GeneratedFunction {
             name: "service_writes",
-            head: format!("(p_target unstuck.target, p_step text) RETURNS boolean\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}"),
-            body: finish::writes_body(schema),
+            head: format!("(p_target unstuck.target, p_step text) RETURNS boolean\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"),
+            body: finish::can_write_function_body(schema),
         });
-        functions.push(Function {
+        functions.push(GeneratedFunction {
             name: "service_lock_rows",
             head: format!("(text, text, text) RETURNS void\n{writer}"),
-            body: finish::lock_body(&for_functions, &templates),
+            body: finish::lock_rows_function_body(&for_functions, &templates),
         });
-        functions.push(Function {
+        functions.push(GeneratedFunction {
             name: "service_write",
             head: format!(
                 "(p_target unstuck.target, p_step text, p_values jsonb) RETURNS text\n{writer}"
             ),
-            body: finish::write_body(schema),
+            body: finish::write_rows_function_body(schema),
         });
-        let reader = format!("() RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}");
-        functions.push(Function {
+        let reader = format!(
+            "() RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"
+        );
+        functions.push(GeneratedFunction {
             name: "service_hidden",
             head: reader.clone(),
-            body: hidden_body(schema, &functions),
+            body: row_security_check_function_body(schema, &functions),
         });
         let bodies: Vec<&str> = functions
             .iter()
             .map(|function| function.body.as_str())
             .collect();
-        let mark = guard::plan::hash_of(&bodies).to_string();
-        functions.push(Function {
+        let mark = guard::plan::hash_plan_parts(&bodies).to_string();
+        functions.push(GeneratedFunction {
             name: "service_mapping",
             head: reader,
-            body: format!("SELECT {}::text", literal(&mark)),
+            body: format!("SELECT {}::text", quote_literal(&mark)),
         });
-        let statements = Step::VARIANTS
+        let statements = DirectWriteAction::VARIANTS
             .iter()
-            .flat_map(|step| finish::statements(schema, *step))
+            .flat_map(|step| finish::direct_write_statements(schema, *step))
             .collect();
         Self {
             schema,
@@ -135,29 +145,29 @@ impl<'s> Generated<'s> {
         }
     }
 
-    /// The tables that the functions read, and those that they update.
-    pub fn used_tables(&self) -> [Vec<String>; 2] {
-        used_tables(self.schema, &self.functions)
+    /// Returns the tables that the installed functions read, and the tables that they update.
+    pub fn read_and_updated_tables(&self) -> [Vec<String>; 2] {
+        tables_used_by_functions(self.schema, &self.functions)
     }
 
-    pub fn mark(&self) -> &str {
+    pub fn functions_hash(&self) -> &str {
         &self.mark
     }
 
-    /// The source of each function as the catalogue keeps it, by name.
-    pub fn sources(&self) -> BTreeMap<&'static str, String> {
+    /// Returns the source of each generated function as PostgreSQL's catalogue stores it, by function name.
+    pub fn function_sources(&self) -> BTreeMap<&'static str, String> {
         self.functions
             .iter()
-            .map(|function| (function.name, self.source(function)))
+            .map(|function| (function.name, self.function_source(function)))
             .collect()
     }
 
-    fn source(&self, function: &Function) -> String {
+    fn function_source(&self, function: &GeneratedFunction) -> String {
         format!("\n-- mapping {}\n{}\n", self.mark, function.body.trim())
     }
 
     /// The rights to write the service's tables, as `installed.sql` lists them.
-    pub fn write_rights(&self) -> String {
+    pub fn write_privileges_list(&self) -> String {
         let rights =
             self.written_columns()
                 .into_iter()
@@ -177,11 +187,11 @@ impl<'s> Generated<'s> {
     fn written_columns(&self) -> BTreeMap<(&'static str, String), (&CatalogTable, BTreeSet<&str>)> {
         let mut written = BTreeMap::new();
         for statement in &self.statements {
-            let Some(table) = statement.found(self.schema) else {
+            let Some(table) = statement.catalog_table(self.schema) else {
                 continue;
             };
             let (_, columns) = written
-                .entry((statement.privilege(), table.whole_name()))
+                .entry((statement.required_privilege(), table.qualified_name()))
                 .or_insert_with(|| (table, BTreeSet::new()));
             columns.extend(statement.row.values.keys().map(String::as_str));
         }
@@ -189,11 +199,11 @@ impl<'s> Generated<'s> {
     }
 
     /// The statements that create the functions.
-    pub fn functions(&self) -> String {
+    pub fn create_functions_sql(&self) -> String {
         let mut script = "-- The functions that read and write the service's tables. They are generated from the mapping.\n\n".to_owned();
         for function in &self.functions {
-            let source = self.source(function);
-            let quote = dollar_quote(&source);
+            let source = self.function_source(function);
+            let quote = unused_dollar_quote_tag(&source);
             writeln!(
                 script,
                 "CREATE OR REPLACE FUNCTION unstuck.{}{}\nAS {quote}{source}{quote};\n",
@@ -201,25 +211,27 @@ impl<'s> Generated<'s> {
             )
             .ok();
         }
-        script + &self.constants_fit()
+        script + &self.constant_type_check_sql()
     }
 
-    /// A block that fails when a constant of `[finish]` does not fit its column, such as a word that an enum lacks.
-    fn constants_fit(&self) -> String {
+    /// Returns a `DO` block that fails when a constant of `[finish]` does not fit its column, such as a value that an
+    /// enum type lacks.
+    fn constant_type_check_sql(&self) -> String {
         let all = self.statements.iter();
         let checks: String = all
-            .map(|statement| finish::constant_checks(self.schema, statement))
+            .map(|statement| finish::constant_checks_sql(self.schema, statement))
             .collect();
-        let quote = dollar_quote(&checks);
+        let quote = unused_dollar_quote_tag(&checks);
         format!("DO {quote}\nBEGIN\n{checks}END\n{quote};\n")
     }
 
-    /// The rights on the service's tables. Readers may read all that are mapped; the functions get what they use.
-    pub fn rights(&self) -> String {
-        let mut script = library::install(&["service/revoke"]) + "\n";
-        let [used, _] = self.used_tables();
+    /// Returns the statements that grant privileges on the service's tables. Readers may read all mapped tables, and
+    /// the functions get only what they use.
+    pub fn grant_privileges_sql(&self) -> String {
+        let mut script = library::install_script_parts(&["service/revoke"]) + "\n";
+        let [used, _] = self.read_and_updated_tables();
         for table in mapped_tables(self.schema) {
-            let name = table.whole_name();
+            let name = table.qualified_name();
             let roles = if used.contains(&name) {
                 "unstuck_books, unstuck_reader"
             } else {
@@ -228,23 +240,23 @@ impl<'s> Generated<'s> {
             writeln!(
                 script,
                 "GRANT USAGE ON SCHEMA {} TO {roles};\nGRANT SELECT ON {name} TO {roles};",
-                quoted(&table.schema)
+                quote_identifier(&table.schema)
             )
             .ok();
         }
-        for step in Step::VARIANTS {
-            for statement in finish::statements(self.schema, *step) {
-                if let (SameRow::Where { columns, .. }, Some(table)) = (
-                    statement.same_row(self.schema, *step),
-                    statement.found(self.schema),
+        for step in DirectWriteAction::VARIANTS {
+            for statement in finish::direct_write_statements(self.schema, *step) {
+                if let (DuplicateRowCheck::Where { columns, .. }, Some(table)) = (
+                    statement.duplicate_row_check(self.schema, *step),
+                    statement.catalog_table(self.schema),
                 ) {
                     let columns: BTreeSet<String> =
-                        columns.iter().map(|name| quoted(name)).collect();
+                        columns.iter().map(|name| quote_identifier(name)).collect();
                     let columns = Vec::from_iter(columns).join(", ");
                     writeln!(
                         script,
                         "GRANT SELECT ({columns}) ON {} TO unstuck_books;",
-                        table.whole_name()
+                        table.qualified_name()
                     )
                     .ok();
                 }
@@ -252,11 +264,11 @@ impl<'s> Generated<'s> {
         }
         let mut written = Vec::new();
         for ((privilege, name), (table, columns)) in self.written_columns() {
-            let columns: Vec<String> = columns.into_iter().map(quoted).collect();
+            let columns: Vec<String> = columns.into_iter().map(quote_identifier).collect();
             writeln!(
                 script,
                 "GRANT USAGE ON SCHEMA {} TO unstuck_books;",
-                quoted(&table.schema)
+                quote_identifier(&table.schema)
             )
             .ok();
             writeln!(
@@ -265,10 +277,10 @@ impl<'s> Generated<'s> {
                 columns.join(", ")
             )
             .ok();
-            written.push(format!("({}, '{privilege}')", literal(&name)));
+            written.push(format!("({}, '{privilege}')", quote_literal(&name)));
         }
         if !written.is_empty() {
-            let check = library::install(&["service/granted"])
+            let check = library::install_script_parts(&["service/granted"])
                 .replace("{written tables}", &written.join(", "));
             write!(script, "\n{check}").ok();
         }
@@ -278,43 +290,44 @@ impl<'s> Generated<'s> {
 
 fn mapped_tables(schema: &Schema) -> impl Iterator<Item = &CatalogTable> {
     let tables = schema.mapping.tables.values();
-    let names: BTreeSet<String> = tables.flat_map(tables_read_by).collect();
+    let names: BTreeSet<String> = tables.flat_map(referenced_table_names).collect();
     names
         .into_iter()
         .filter_map(|name| schema.catalog.get(&name))
 }
 
-fn used_tables(schema: &Schema, functions: &[Function]) -> [Vec<String>; 2] {
+fn tables_used_by_functions(schema: &Schema, functions: &[GeneratedFunction]) -> [Vec<String>; 2] {
     let is_used = |name: &String| {
         functions
             .iter()
             .any(|function| function.body.contains(name))
     };
     let names: BTreeSet<String> = mapped_tables(schema)
-        .map(CatalogTable::whole_name)
+        .map(CatalogTable::qualified_name)
         .collect();
     let updated = Relation::VARIANTS
         .iter()
-        .filter(|relation| schema.updates(**relation));
+        .filter(|relation| schema.updates_relation(**relation));
     [
         names.into_iter().filter(is_used).collect(),
         updated
-            .map(|relation| schema.whole_name(*relation))
+            .map(|relation| schema.qualified_table_name(*relation))
             .collect(),
     ]
 }
 
-/// `service_hidden()`: the tables of which row security may hide rows from the functions, or NULL.
-fn hidden_body(schema: &Schema, functions: &[Function]) -> String {
-    let [read, updated] = used_tables(schema, functions).map(|names| {
-        let names: Vec<String> = names.iter().map(|name| literal(name)).collect();
+/// Returns the body of `service_hidden()`, which names the tables in which row security may hide rows from the
+/// functions, or returns NULL.
+fn row_security_check_function_body(schema: &Schema, functions: &[GeneratedFunction]) -> String {
+    let [read, updated] = tables_used_by_functions(schema, functions).map(|names| {
+        let names: Vec<String> = names.iter().map(|name| quote_literal(name)).collect();
         format!("ARRAY[{}]", names.join(", "))
     });
-    hidden_tables(&read, &updated)
+    row_security_tables_sql(&read, &updated)
 }
 
 /// A dollar quote that does not occur in a text.
-fn dollar_quote(text: &str) -> String {
+fn unused_dollar_quote_tag(text: &str) -> String {
     let mut quote = "$body$".to_owned();
     while text.contains(&quote) {
         quote.insert(1, '_');

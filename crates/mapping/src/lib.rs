@@ -36,34 +36,35 @@ use std::collections::BTreeMap;
 use monitor::snapshot::DataWarning;
 use payments::time::Seconds;
 use strum::VariantArray as _;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
-pub use catalog::{WriteSupport, columns_of};
-use finish::Finish;
-pub use indexes::{Index, missing_indexes};
+pub use catalog::{DatabaseTopology, read_table_columns};
+use finish::FinishConfig;
+pub use indexes::{MissingIndex, missing_indexes};
 pub use relation::ASSUMED_LEASE_SECONDS;
 pub use schema::Schema;
-pub use schema::resolve;
+pub use schema::resolve_schema;
 
-/// A schema as `[schemas.NAME]` of the configuration describes it.
+/// The table mapping from `[schemas.NAME]` of the configuration, which says what the team's tables and columns hold.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Mapping {
     pub name: String,
     pub file: String,
-    pub tables: BTreeMap<Relation, Table>,
-    /// What the installed function writes. Without it every decision is left to the service.
-    pub finish: Option<Finish>,
-    pub plans: Planning,
-    /// Roles that `init` proposed and nobody confirmed, such as `payments.provider_ref`.
+    pub tables: BTreeMap<Relation, RelationMapping>,
+    /// What the installed database function writes to the team's tables. Without this, every resume decision is left to
+    /// the payment service.
+    pub finish: Option<FinishConfig>,
+    pub plans: PlanCacheMode,
+    /// The column roles that `init` proposed and nobody has confirmed, such as `payments.provider_ref`.
     pub not_confirmed: Vec<String>,
     /// Tables that look like stores of idempotency keys, and have nothing to do with payments.
     pub ignored_tables: Vec<String>,
 }
 
-/// Whether the server may plan the polls once and keep the plans.
+/// Whether PostgreSQL may plan the polling queries once and reuse the query plans.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Planning {
-    /// The server decides. This is safe for tables whose plans nobody has measured.
+pub enum PlanCacheMode {
+    /// PostgreSQL decides when to plan a query again. This is safe for tables whose query plans nobody has measured.
     #[default]
     AsNeeded,
     Kept,
@@ -100,27 +101,27 @@ pub enum Relation {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Table {
-    /// A table or view, `@payments`, or one SELECT.
+pub struct RelationMapping {
+    /// The source of the rows: a table or view, `@payments`, or one SELECT.
     pub from: String,
-    /// What stands for each role, by its name.
-    pub roles: BTreeMap<String, Placed>,
+    /// The column, expression or value that fills each column role, by the role's name.
+    pub roles: BTreeMap<String, ColumnSourceWithConfigLine>,
     pub line: usize,
 }
 
-/// What stands for a role, and on which line.
+/// The source of a column role's value, and the line of the configuration that sets it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Placed {
-    pub source: Source,
+pub struct ColumnSourceWithConfigLine {
+    pub source: ColumnRoleSource,
     pub line: usize,
 }
 
-/// Where the value of a role comes from.
+/// Where the value of a column role in the table mapping comes from, such as a column, a constant or an SQL expression.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Source {
-    /// A column; for a state, one word of the status column.
+pub enum ColumnRoleSource {
+    /// One column or, if the role is a state, one value of the status column.
     One(String),
-    /// Several columns; for a state, words of the status column.
+    /// Several columns or, if the role is a state, several values of the status column.
     Many(Vec<String>),
     /// The same value for every row.
     Value(String),
@@ -128,48 +129,50 @@ pub enum Source {
     Where(String),
     /// An expression over the table's columns.
     Sql(String),
-    /// A text with other roles in braces, such as `pay:{scope}:{key}`.
+    /// A template with the names of other column roles in braces, such as `pay:{scope}:{key}`.
     Template(String),
-    /// Named parts, each with its columns or words: the link to a record, or the recovery points.
+    /// Named parts, each with its columns or values. They describe a payment's link to its idempotency record, or the
+    /// recovery points.
     Parts(BTreeMap<String, Vec<String>>),
 }
 
-/// What a role holds, which decides how it may be written and how it becomes SQL.
+/// The kind of value that a column role holds, which decides how the role may be configured and how it becomes SQL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum ColumnRoleKind {
     /// An id. It is compared in the column's own type and shown as text.
     Id,
     /// A number that is compared and shown in the column's own type.
     Serial,
-    /// One id made of one or more columns.
+    /// The scope of an idempotency key: one id made of one or more columns.
     Scope,
     Text,
-    /// A text that may also be a template.
+    /// The idempotency key that is sent to the provider, given as a text or a template.
     ProviderKey,
     Amount,
     Number,
     Time,
-    /// Words of the status column, or a condition.
+    /// A state, given as values of the status column or as a condition.
     State,
     /// Status values that occur in rows but are not mapped to a state.
     Words,
-    /// One of these words, which is no column.
+    /// A setting whose value is one of these words. It does not name a column.
     Setting(&'static [&'static str]),
-    /// The zone of timestamps without one.
+    /// The time zone of timestamps that are stored without a zone.
     Zone,
-    /// A duration such as "60s", which is no column.
+    /// A fixed duration such as "60s". It does not name a column.
     Duration,
-    /// A condition that rows must meet to be seen at all.
+    /// An SQL condition that a row must meet for the console to read it at all.
     Filter,
-    /// The columns of a payment that name its record.
+    /// The columns of a payment that identify its idempotency record.
     Link,
-    /// What the service calls its recovery points.
+    /// The names that the payment service uses for its recovery points.
     Points,
 }
 
-impl Kind {
-    /// Whether a name that stands for such a role is a column, and not a status or a setting.
-    pub fn names_column(self) -> bool {
+impl ColumnRoleKind {
+    /// Returns true if a name configured for this kind of role refers to a column, and not to a status value or a
+    /// setting.
+    pub fn refers_to_column(self) -> bool {
         !matches!(
             self,
             Self::State
@@ -184,12 +187,12 @@ impl Kind {
 }
 
 impl Relation {
-    /// The name in the configuration and in SQL.
+    /// Returns the relation's name as the configuration and the SQL queries write it.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 
-    pub fn words() -> Vec<&'static str> {
+    pub fn all_names() -> Vec<&'static str> {
         Self::VARIANTS
             .iter()
             .map(|relation| relation.as_str())
@@ -197,24 +200,24 @@ impl Relation {
     }
 }
 
-/// The table that carries the payments may carry the keys, too.
-pub const SAME_ROW: &str = "@payments";
+/// The value of `from` which says that the payments table also holds the idempotency keys.
+pub const PAYMENTS_TABLE_MARKER: &str = "@payments";
 
 /// The states of a payment in which the provider's answer is not stored.
-const UNFINISHED: &[&str] = &["created", "open", "unknown"];
+const UNFINISHED_PAYMENT_STATES: &[&str] = &["created", "open", "unknown"];
 
-impl Source {
-    /// Whether it is this column, or SQL that names it.
-    fn reads(&self, column: &str) -> bool {
+impl ColumnRoleSource {
+    /// Whether the source is this column, or SQL that names this column.
+    fn reads_column(&self, column: &str) -> bool {
         match self {
             Self::One(own) => own == column,
-            Self::Sql(sql) | Self::Where(sql) => vet::names_column(sql, column),
+            Self::Sql(sql) | Self::Where(sql) => vet::sql_mentions_column(sql, column),
             Self::Many(_) | Self::Value(_) | Self::Template(_) | Self::Parts(_) => false,
         }
     }
 
-    /// The columns or status words that it names.
-    pub fn words(&self) -> &[String] {
+    /// Returns the columns or status values that the source names.
+    pub fn column_names_or_status_values(&self) -> &[String] {
         match self {
             Self::One(word) => std::slice::from_ref(word),
             Self::Many(words) => words,
@@ -225,8 +228,8 @@ impl Source {
     }
 }
 
-impl Table {
-    /// Whether it is a SELECT and no table or view.
+impl RelationMapping {
+    /// Whether the rows come from a SELECT instead of a table or view.
     pub(crate) fn is_select(&self) -> bool {
         let mut words = self
             .from
@@ -237,56 +240,58 @@ impl Table {
             .is_some_and(|word| word.eq_ignore_ascii_case("select"))
     }
 
-    pub fn source(&self, role: &str) -> Option<&Source> {
+    pub fn column_role_source(&self, role: &str) -> Option<&ColumnRoleSource> {
         self.roles.get(role).map(|placed| &placed.source)
     }
 
-    pub fn has(&self, role: &str) -> bool {
+    pub fn has_column_role(&self, role: &str) -> bool {
         self.roles.contains_key(role)
     }
 
-    /// The column of a role that is one plain column.
-    fn column(&self, role: &str) -> Option<&str> {
-        if let Source::One(column) = self.source(role)? {
+    /// Returns the name of the column that fills this role, if the role is mapped to one plain column.
+    fn column_name_for_role(&self, role: &str) -> Option<&str> {
+        if let ColumnRoleSource::One(column) = self.column_role_source(role)? {
             Some(column)
         } else {
             None
         }
     }
 
-    /// The value of a role of the kind [`Kind::Duration`].
-    fn duration(&self, role: &str) -> Option<Seconds> {
-        parse_duration_of(role, self.column(role)?).ok()
+    /// The value of a role of the kind [`ColumnRoleKind::Duration`].
+    fn duration_setting(&self, role: &str) -> Option<Seconds> {
+        parse_duration_setting(role, self.column_name_for_role(role)?).ok()
     }
 
     fn has_lease(&self) -> bool {
-        self.has("lease_until") || self.has("locked_at")
+        self.has_column_role("lease_until") || self.has_column_role("locked_at")
     }
 
-    fn has_unfinished_state(&self) -> bool {
-        UNFINISHED.iter().any(|state| self.has(state))
+    fn maps_unfinished_payment_state(&self) -> bool {
+        UNFINISHED_PAYMENT_STATES
+            .iter()
+            .any(|state| self.has_column_role(state))
     }
 }
 
 impl Mapping {
-    /// How often an order may be paid: once, unless the mapping says otherwise.
-    pub(crate) fn order_paid(&self) -> OrderPaid {
+    /// Returns how many times an order may be paid: once, unless the table mapping says otherwise.
+    pub(crate) fn payments_per_order(&self) -> PaymentsAllowedPerOrder {
         let payments = self.tables.get(&Relation::Payments);
-        match payments.and_then(|table| table.column("order_paid")) {
-            Some("several") => OrderPaid::Several,
-            Some(_) | None => OrderPaid::Once,
+        match payments.and_then(|table| table.column_name_for_role("order_paid")) {
+            Some("several") => PaymentsAllowedPerOrder::Several,
+            Some(_) | None => PaymentsAllowedPerOrder::Once,
         }
     }
 
-    /// How long the service keeps its records, if the mapping says that it removes them.
-    pub fn records_kept_for(&self) -> Option<Seconds> {
+    /// Returns how long the service keeps its idempotency records, if the table mapping says that it removes them.
+    pub fn record_retention(&self) -> Option<Seconds> {
         self.tables
             .get(&Relation::IdempotencyKeys)?
-            .duration("kept_for")
+            .duration_setting("kept_for")
     }
 
-    /// Says what `init` proposed and nobody confirmed.
-    pub fn guesses(&self) -> Option<String> {
+    /// Returns a warning that lists the column roles which `init` guessed and nobody has confirmed.
+    pub fn unconfirmed_settings_warning(&self) -> Option<String> {
         let roles = Some(self.not_confirmed.join(", ")).filter(|roles| !roles.is_empty())?;
         Some(format!(
             "These settings in {} were guessed by unstuck init and are not confirmed yet: \
@@ -297,16 +302,16 @@ impl Mapping {
 
     /// Warns about unmapped status values. Rows that have one may be stuck, and no signal counts
     /// them.
-    pub fn warnings(&self) -> impl Iterator<Item = DataWarning> {
+    pub fn unmapped_status_warnings(&self) -> impl Iterator<Item = DataWarning> {
         self.tables.values().filter_map(|table| {
-            let Placed { source, line } = table
+            let ColumnSourceWithConfigLine { source, line } = table
                 .roles
                 .get("not_named")
-                .filter(|role| !role.source.words().is_empty())?;
+                .filter(|role| !role.source.column_names_or_status_values().is_empty())?;
             Some(DataWarning {
                 what: format!(
                     "The meaning of status {} in {} is NOT KNOWN.",
-                    source.words().join(", "),
+                    source.column_names_or_status_values().join(", "),
                     table.from
                 ),
                 next: format!(
@@ -318,12 +323,12 @@ impl Mapping {
         })
     }
 
-    /// Names the provider of all payments and records, where no column says which it is.
-    pub fn set_provider(&mut self, name: &str) {
+    /// Sets the provider of all payments and idempotency records whose tables have no provider column.
+    pub fn set_default_provider(&mut self, name: &str) {
         for relation in [Relation::Payments, Relation::IdempotencyKeys] {
             if let Some(table) = self.tables.get_mut(&relation) {
-                let only = Placed {
-                    source: Source::Value(name.to_owned()),
+                let only = ColumnSourceWithConfigLine {
+                    source: ColumnRoleSource::Value(name.to_owned()),
                     line: table.line,
                 };
                 table.roles.entry("provider".to_owned()).or_insert(only);
@@ -332,22 +337,23 @@ impl Mapping {
     }
 
     /// Whether the payment row carries its own idempotency key.
-    pub fn key_is_on_payment(&self) -> bool {
+    pub fn payments_hold_idempotency_key(&self) -> bool {
         self.tables
             .get(&Relation::IdempotencyKeys)
-            .is_some_and(|table| table.from == SAME_ROW)
+            .is_some_and(|table| table.from == PAYMENTS_TABLE_MARKER)
     }
 
     /// The name of a relation's section, as messages give it.
-    fn section(&self, relation: Relation) -> String {
+    fn config_section_name(&self, relation: Relation) -> String {
         format!("[schemas.{}.tables.{}]", self.name, relation.as_str())
     }
 }
 
-/// Records may be kept for months. Every other duration of a mapping is short.
-fn parse_duration_of(role: &str, text: &str) -> Result<payments::time::Seconds, String> {
+/// Parses a duration setting of a table mapping. `kept_for` may be months, because idempotency records may be kept that
+/// long. Every other duration is short.
+fn parse_duration_setting(role: &str, text: &str) -> Result<payments::time::Seconds, String> {
     if role == "kept_for" {
-        declared::parse_period(text)
+        declared::parse_duration_with_months(text)
     } else {
         declared::parse_duration(text)
     }

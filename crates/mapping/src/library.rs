@@ -4,40 +4,40 @@
 include!(concat!(env!("OUT_DIR"), "/queries.rs"));
 
 /// The text of a file, by its path below `queries/`.
-pub fn text(path: &str) -> Option<&'static str> {
+pub fn sql_file_text(path: &str) -> Option<&'static str> {
     FILES
         .iter()
         .find(|(known, _)| *known == path)
         .map(|(_, text)| *text)
 }
 
-/// The same with the files of `questions/parts` put in where a line names one: `{its_payment}`.
-pub(crate) fn with_parts(path: &str) -> Option<String> {
+/// Returns the text of a file, with each line such as `{its_payment}` replaced by that file of `questions/parts`.
+pub(crate) fn sql_file_with_includes(path: &str) -> Option<String> {
     let part = |line: &str| {
-        with_parts(&format!(
+        sql_file_with_includes(&format!(
             "questions/parts/{}.sql",
             line.trim().strip_prefix('{')?.strip_suffix('}')?
         ))
     };
     Some(
-        text(path)?
+        sql_file_text(path)?
             .split_inclusive('\n')
             .map(|line| part(line).unwrap_or_else(|| line.to_owned()))
             .collect(),
     )
 }
 
-/// Parts of the install script, one after another.
-pub fn install(parts: &[&str]) -> String {
+/// Returns the named parts of the install script, joined in the given order.
+pub fn install_script_parts(parts: &[&str]) -> String {
     parts
         .iter()
-        .filter_map(|part| text(&format!("install/{part}.sql")))
+        .filter_map(|part| sql_file_text(&format!("install/{part}.sql")))
         .collect::<Vec<_>>()
         .join("\n")
 }
 
-/// The rules, with the names of their files.
-pub(crate) fn rules() -> impl Iterator<Item = (&'static str, &'static str)> {
+/// Returns the file name and the text of each built-in rule.
+pub(crate) fn built_in_rule_files() -> impl Iterator<Item = (&'static str, &'static str)> {
     FILES
         .iter()
         .copied()

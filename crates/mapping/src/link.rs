@@ -1,182 +1,206 @@
 //! How a payment is linked to its idempotency record, and the conditions that find the rows of one operation.
 
-use super::relation::{Bound, entry_name};
-use super::schema::{OWN_KEY, source_sql};
-use super::sql::id_as;
-use super::{Relation, Schema, Source};
+use super::relation::{MappedRelation, cte_name};
+use super::schema::{PAYMENT_IDEMPOTENCY_KEY_ROLE, column_or_expression_sql};
+use super::sql::cast_id_for_comparison;
+use super::{ColumnRoleSource, Relation, Schema};
 
-/// The roles of a record that a payment may name instead of its key.
-pub(super) const INDIRECT: &[&str] = &["id", "payment_id", "provider_ref"];
+/// The column roles of an idempotency record by which a payment may refer to it instead of by its key.
+pub(super) const NON_KEY_RECORD_LINK_FIELDS: &[&str] = &["id", "payment_id", "provider_ref"];
 
-/// The scope under which a payment without a record is known. Its key is its id.
-const ALONE: &str = "'payment'::text";
+/// The idempotency scope that is used for a payment without an idempotency record. The payment's id serves as its key.
+const UNLINKED_PAYMENT_SCOPE: &str = "'payment'::text";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Link {
+pub(super) enum PaymentToRecordLink {
     None,
-    /// The payment row carries the key, and the scope where records have one.
+    /// The payment row stores the idempotency key, and also the scope if idempotency records have one.
     Key {
-        scope: Option<Source>,
-        key: Source,
+        scope: Option<ColumnRoleSource>,
+        key: ColumnRoleSource,
     },
-    /// A column or expression of the payment holds the same value as a role of the record.
+    /// A column or expression of the payment holds the same value as a mapped column of the idempotency record.
     Shared {
         role: &'static str,
-        value: Source,
+        value: ColumnRoleSource,
     },
 }
 
-/// The role under which the payments keep an expression of their link, so that it is checked like any other.
-pub(super) fn expression_role(part: &str) -> String {
+/// Returns the column role under which an SQL expression of the payment's link to its idempotency record is stored, so
+/// that it is validated like any other expression.
+pub(super) fn role_name_for_link_expression(part: &str) -> String {
     format!("record.{part}")
 }
 
 impl Schema {
-    pub(super) fn link(&self) -> Link {
-        let payments = self.bound(Relation::Payments);
-        let Some(Source::Parts(parts)) = payments.source("record") else {
-            return Link::None;
+    pub(super) fn payment_to_record_link(&self) -> PaymentToRecordLink {
+        let payments = self.mapped_relation(Relation::Payments);
+        let Some(ColumnRoleSource::Parts(parts)) = payments.column_role_source("record") else {
+            return PaymentToRecordLink::None;
         };
         let part = |role: &str| match parts.get(role)?.as_slice() {
-            [] => payments.source(&expression_role(role)).cloned(),
-            [only] => Some(Source::One(only.clone())),
-            several => Some(Source::Many(several.to_vec())),
+            [] => payments
+                .column_role_source(&role_name_for_link_expression(role))
+                .cloned(),
+            [only] => Some(ColumnRoleSource::One(only.clone())),
+            several => Some(ColumnRoleSource::Many(several.to_vec())),
         };
         if let Some(key) = part("key") {
             let scope = part("scope");
-            return Link::Key { scope, key };
+            return PaymentToRecordLink::Key { scope, key };
         }
-        let shared = INDIRECT.iter().find_map(|role| {
-            Some(Link::Shared {
+        let shared = NON_KEY_RECORD_LINK_FIELDS.iter().find_map(|role| {
+            Some(PaymentToRecordLink::Shared {
                 role,
                 value: part(role)?,
             })
         });
-        shared.unwrap_or(Link::None)
+        shared.unwrap_or(PaymentToRecordLink::None)
     }
 
-    /// Whether the rows of a relation with a scope and a key can be matched with records.
-    pub(super) fn names_record(&self, relation: Relation) -> bool {
+    /// Returns true if the rows of a mapped table can be joined to idempotency records by their scope and key.
+    pub(super) fn can_join_to_idempotency_record(&self, relation: Relation) -> bool {
         let (Some(table), Some(keys)) =
             (self.table(relation), self.table(Relation::IdempotencyKeys))
         else {
             return false;
         };
-        table.has("key") && (table.has("scope") || !keys.has("scope"))
+        table.has_column_role("key")
+            && (table.has_column_role("scope") || !keys.has_column_role("scope"))
     }
 
-    /// The condition that the row `alias` of a relation belongs to the record with this scope and key.
-    pub(super) fn belongs_to_record(
+    /// Returns the SQL condition that the row `alias` of a mapped table belongs to the idempotency record with this
+    /// scope and key.
+    pub(super) fn belongs_to_record_sql(
         &self,
         relation: Relation,
         alias: &str,
         scope: &str,
         key: &str,
     ) -> String {
-        let bound = self.bound(relation);
+        let bound = self.mapped_relation(relation);
         if relation != Relation::Payments {
-            if !self.names_record(relation) {
+            if !self.can_join_to_idempotency_record(relation) {
                 return "false".to_owned();
             }
-            let same_key = format!("{alias}.key_raw = {}", bound.parameter(key, "key"));
+            let same_key = format!(
+                "{alias}.key_raw = {}",
+                bound.cast_to_mapped_column_type(key, "key")
+            );
             let is_scoped = self
                 .table(Relation::IdempotencyKeys)
-                .is_some_and(|keys| keys.has("scope"));
+                .is_some_and(|keys| keys.has_column_role("scope"));
             return if is_scoped || relation == Relation::IdempotencyKeys {
                 format!(
                     "({alias}.scope_raw = {} AND {same_key})",
-                    bound.parameter(scope, "scope")
+                    bound.cast_to_mapped_column_type(scope, "scope")
                 )
             } else {
                 same_key
             };
         }
-        match self.link() {
-            Link::None => "false".to_owned(),
-            Link::Key {
+        match self.payment_to_record_link() {
+            PaymentToRecordLink::None => "false".to_owned(),
+            PaymentToRecordLink::Key {
                 scope: own_scope,
                 key: own_key,
             } => {
-                let scope = id_as(
+                let scope = cast_id_for_comparison(
                     own_scope
                         .as_ref()
-                        .map_or("", |source| bound.type_of(source)),
+                        .map_or("", |source| bound.column_source_type(source)),
                     scope,
                 );
-                let key = id_as(bound.type_of(&own_key), key);
+                let key = cast_id_for_comparison(bound.column_source_type(&own_key), key);
                 format!("({alias}.scope_raw = {scope} AND {alias}.idempotency_key_raw = {key})")
             }
-            Link::Shared { role, value: own } => {
+            PaymentToRecordLink::Shared { role, value: own } => {
                 let record =
-                    self.belongs_to_record(Relation::IdempotencyKeys, "linked", scope, key);
+                    self.belongs_to_record_sql(Relation::IdempotencyKeys, "linked", scope, key);
                 let value = format!(
                     "(SELECT linked.{role} FROM {} linked WHERE {record} LIMIT 1)",
-                    entry_name(Relation::IdempotencyKeys)
+                    cte_name(Relation::IdempotencyKeys)
                 );
-                format!("{alias}.link_raw = {}", id_as(bound.type_of(&own), &value))
+                format!(
+                    "{alias}.link_raw = {}",
+                    cast_id_for_comparison(bound.column_source_type(&own), &value)
+                )
             }
         }
     }
 
     /// The condition that the payment `alias` belongs to the operation with this scope and key, with or without a record.
-    pub(super) fn belongs_to_operation(&self, alias: &str, scope: &str, key: &str) -> String {
-        let linked = self.belongs_to_record(Relation::Payments, alias, scope, key);
-        let id = self.bound(Relation::Payments).parameter(key, "id");
+    pub(super) fn belongs_to_operation_sql(&self, alias: &str, scope: &str, key: &str) -> String {
+        let linked = self.belongs_to_record_sql(Relation::Payments, alias, scope, key);
+        let id = self
+            .mapped_relation(Relation::Payments)
+            .cast_to_mapped_column_type(key, "id");
         let alone = format!(
-            "({scope}::text = {ALONE} AND {alias}.id_raw = {id} AND NOT {alias}.has_record)"
+            "({scope}::text = {UNLINKED_PAYMENT_SCOPE} AND {alias}.id_raw = {id} AND NOT {alias}.has_record)"
         );
-        match self.link() {
-            Link::None => alone,
-            Link::Key { .. } if self.is_always_linked() => linked,
-            Link::Key { .. } | Link::Shared { .. } => format!("({linked} OR {alone})"),
+        match self.payment_to_record_link() {
+            PaymentToRecordLink::None => alone,
+            PaymentToRecordLink::Key { .. } if self.is_record_link_not_null() => linked,
+            PaymentToRecordLink::Key { .. } | PaymentToRecordLink::Shared { .. } => {
+                format!("({linked} OR {alone})")
+            }
         }
     }
 
-    /// Whether the columns of the link are NOT NULL.
-    fn is_always_linked(&self) -> bool {
-        let Link::Key { scope, key } = self.link() else {
+    /// Returns true if the columns that link a payment to its idempotency record are NOT NULL.
+    fn is_record_link_not_null(&self) -> bool {
+        let PaymentToRecordLink::Key { scope, key } = self.payment_to_record_link() else {
             return false;
         };
         scope.iter().chain([&key]).all(|source| {
             let is_set = |column: &String| self.is_never_null(Relation::Payments, column);
-            !source.words().is_empty() && source.words().iter().all(is_set)
+            !source.column_names_or_status_values().is_empty()
+                && source.column_names_or_status_values().iter().all(is_set)
         })
     }
 }
 
-impl Bound<'_> {
-    /// The columns of a payment that say which operation it belongs to.
-    pub(super) fn link_columns(&self) -> Vec<(&'static str, String)> {
-        let id = self.id_text(self.source("id"));
+impl MappedRelation<'_> {
+    /// Returns the columns of a payment that identify its payment operation, such as the idempotency scope and key.
+    pub(super) fn idempotency_link_columns(&self) -> Vec<(&'static str, String)> {
+        let id = self.id_text_sql(self.column_role_source("id"));
         let no_record = "false".to_owned();
-        match self.schema.link() {
-            Link::None => vec![
-                ("scope", ALONE.to_owned()),
+        match self.schema.payment_to_record_link() {
+            PaymentToRecordLink::None => vec![
+                ("scope", UNLINKED_PAYMENT_SCOPE.to_owned()),
                 ("key", id),
                 ("has_record", no_record.clone()),
                 ("needs_record", no_record),
                 (
                     "idempotency_key",
-                    self.optional_id_text(self.source(OWN_KEY)),
+                    self.optional_id_text_sql(
+                        self.column_role_source(PAYMENT_IDEMPOTENCY_KEY_ROLE),
+                    ),
                 ),
-                ("idempotency_key_raw", self.id_raw(self.source(OWN_KEY))),
+                (
+                    "idempotency_key_raw",
+                    self.comparable_id_sql(self.column_role_source(PAYMENT_IDEMPOTENCY_KEY_ROLE)),
+                ),
             ],
-            Link::Key { scope, key } => {
-                let scope_text = self.scope_text(scope.as_ref());
-                let key_text = self.id_text(Some(&key));
-                let (has_record, shown_scope, shown_key) = if self.schema.is_always_linked() {
+            PaymentToRecordLink::Key { scope, key } => {
+                let scope_text = self.scope_text_sql(scope.as_ref());
+                let key_text = self.id_text_sql(Some(&key));
+                let (has_record, shown_scope, shown_key) = if self.schema.is_record_link_not_null()
+                {
                     ("true".to_owned(), scope_text, key_text.clone())
                 } else {
                     let has_record =
                         format!("(({key_text} <> '' AND {scope_text} IS NOT NULL) IS TRUE)");
-                    let scope =
-                        format!("CASE WHEN {has_record} THEN {scope_text} ELSE {ALONE} END");
+                    let scope = format!(
+                        "CASE WHEN {has_record} THEN {scope_text} ELSE {UNLINKED_PAYMENT_SCOPE} END"
+                    );
                     let key = format!("CASE WHEN {has_record} THEN {key_text} ELSE {id} END");
                     (has_record, scope, key)
                 };
-                let needs_record = match self.schema.mapping.records_kept_for() {
+                let needs_record = match self.schema.mapping.record_retention() {
                     Some(kept) => {
-                        let (_, created_at) = self.time(self.source("created_at"));
+                        let (_, created_at) =
+                            self.raw_and_timestamptz_sql(self.column_role_source("created_at"));
                         format!(
                             "({has_record} AND {created_at} > now() - interval '{} seconds')",
                             kept.0
@@ -189,25 +213,28 @@ impl Bound<'_> {
                     ("key", shown_key),
                     ("has_record", has_record),
                     ("needs_record", needs_record),
-                    ("scope_raw", self.scope_raw(scope.as_ref())),
+                    ("scope_raw", self.comparable_scope_sql(scope.as_ref())),
                     ("idempotency_key", key_text),
-                    ("idempotency_key_raw", self.id_raw(Some(&key))),
+                    ("idempotency_key_raw", self.comparable_id_sql(Some(&key))),
                 ]
             }
-            Link::Shared { role, value: own } => {
-                let keys = self.schema.bound(Relation::IdempotencyKeys);
-                let value = keys.parameter(&source_sql(&own).unwrap_or_default(), role);
+            PaymentToRecordLink::Shared { role, value: own } => {
+                let keys = self.schema.mapped_relation(Relation::IdempotencyKeys);
+                let value = keys.cast_to_mapped_column_type(
+                    &column_or_expression_sql(&own).unwrap_or_default(),
+                    role,
+                );
                 // The order is one that no index has, so that the record is always found through the link.
                 let linked = |name: &str, value: &str| {
                     format!(
                         "(SELECT linked.{name} FROM {} linked WHERE linked.{role}_raw = {value} \
                          ORDER BY linked.scope || linked.key LIMIT 1)",
-                        entry_name(Relation::IdempotencyKeys)
+                        cte_name(Relation::IdempotencyKeys)
                     )
                 };
                 // The record's columns must not hide the payment's, which an expression may name without a table.
                 let of_record = |name: &str| {
-                    if matches!(own, Source::Sql(_)) {
+                    if matches!(own, ColumnRoleSource::Sql(_)) {
                         format!(
                             "(SELECT {} FROM (SELECT {value} AS value) own)",
                             linked(name, "own.value")
@@ -219,12 +246,12 @@ impl Bound<'_> {
                 vec![
                     (
                         "scope",
-                        format!("coalesce({}, {ALONE})", of_record("scope")),
+                        format!("coalesce({}, {UNLINKED_PAYMENT_SCOPE})", of_record("scope")),
                     ),
                     ("key", format!("coalesce({}, {id})", of_record("key"))),
                     ("has_record", format!("({} IS NOT NULL)", of_record("key"))),
                     ("needs_record", no_record),
-                    ("link_raw", self.id_raw(Some(&own))),
+                    ("link_raw", self.comparable_id_sql(Some(&own))),
                     ("idempotency_key", of_record("key")),
                     ("idempotency_key_raw", "NULL::text".to_owned()),
                 ]

@@ -2,7 +2,7 @@
 
 use strum::IntoEnumIterator as _;
 
-use super::profile::Installed;
+use super::profile::SchemaInstallLevel;
 use triage::verdict::Cause;
 
 /// A query of the console. Its SQL is in `<word>.sql`.
@@ -96,37 +96,37 @@ pub enum NamedQuery {
 impl NamedQuery {
     /// Every query of the console.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::iter().chain(Cause::shown().map(Self::Others))
+        Self::iter().chain(Cause::detectable_causes().map(Self::Others))
     }
 
-    /// The name of its file, without `.sql`.
+    /// Returns the name of the query's file, without `.sql`.
     pub fn as_str(self) -> &'static str {
         if let Self::Others(cause) = self {
-            cause.query()
+            cause.similar_cases_query_name()
         } else {
             self.into()
         }
     }
 
-    /// Whether it may return so many rows that it gets the time of an audit.
-    pub fn is_long(self) -> bool {
+    /// Whether the query may return so many rows that it gets the longer timeout of an audit.
+    pub fn needs_long_timeout(self) -> bool {
         matches!(
             self,
             Self::Chain | Self::Applied | Self::Contradictions | Self::Actions | Self::Approvals
         )
     }
 
-    /// How much of schema `unstuck` it reads.
-    pub fn needs(self) -> Installed {
+    /// Returns how much of schema `unstuck` must be installed for this query.
+    pub fn required_install_level(self) -> SchemaInstallLevel {
         if matches!(
             self,
             Self::Requests | Self::Acknowledged | Self::LiveState | Self::Contradictions
         ) {
-            Installed::Current
+            SchemaInstallLevel::Current
         } else if matches!(self, Self::Reports | Self::Breaks) {
-            Installed::Reports
+            SchemaInstallLevel::Reports
         } else if matches!(self, Self::Evidence | Self::HandedOver | Self::Approvals) {
-            Installed::Log
+            SchemaInstallLevel::Log
         } else if matches!(
             self,
             Self::Log
@@ -136,9 +136,9 @@ impl NamedQuery {
                 | Self::Actions
                 | Self::Environment
         ) {
-            Installed::LogOnly
+            SchemaInstallLevel::LogOnly
         } else {
-            Installed::No
+            SchemaInstallLevel::No
         }
     }
 }

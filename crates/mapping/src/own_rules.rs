@@ -1,6 +1,6 @@
 //! A team's own rules, and the built-in rules that it switched off.
 //!
-//! A rule file is read in two steps. [`OwnRule::parse`] checks the header and passes the query through the gate, without
+//! A rule file is read in two steps. [`CustomRule::parse`] checks the header and passes the query through the gate, without
 //! a database. On connecting, `statement` checks its functions and columns against the server. A rule that fails the
 //! second step is reported as NOT KNOWN with the reason.
 
@@ -8,63 +8,66 @@ mod header;
 mod replacement;
 mod statement;
 
-pub use replacement::{QueryFile, Replacement};
+pub use replacement::{QueryFile, QueryFileOutcome};
 
 use crate::database::Database;
-use crate::gate::{self, Form, Passed};
+use crate::gate::{self, SqlTextKind, ValidatedSql};
 use crate::library;
-use crate::profile::{self, Coverage, Profile, RuleFile};
+use crate::profile::{self, PreparedRule, QueryProfile, RuleRowCoverage};
 use crate::statement::Checked;
-use payments::policy::RulePolicy;
+use payments::policy::RuleParameters;
 use payments::rule::Rule;
 
 /// The `[rules]` section of the configuration, with the files of its folder.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RuleSettings {
-    pub own: Vec<OwnRule>,
-    pub off: Vec<SwitchedOff>,
-    /// The files of `--queries`.
+    pub own: Vec<CustomRule>,
+    pub off: Vec<DisabledRule>,
+    /// The files from the `--queries` folder, which replace built-in queries and rules.
     pub replacements: Vec<QueryFile>,
 }
 
 /// A rule that the configuration switches off.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SwitchedOff {
+pub struct DisabledRule {
     pub id: String,
-    /// Shown beside the rule; it names the line of the configuration.
+    /// The reason that is shown beside the rule. It names the line of the configuration.
     pub reason: String,
 }
 
-/// A rule file whose header is complete and whose query passed the gate.
+/// A team's own rule file, whose header is complete and whose query has passed SQL validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OwnRule {
+pub struct CustomRule {
     pub rule: Rule,
-    /// The line of `-- id:`.
+    /// The line number of `-- id:` in the rule file.
     pub id_line: usize,
-    /// The keys of `[policy.rules]` that it cannot be checked without.
+    /// The keys of `[policy.rules]` without which the rule cannot be checked.
     needs: Vec<String>,
-    query: Passed,
+    query: ValidatedSql,
     /// The file as it was written, for line numbers in messages.
     text: String,
 }
 
 /// Something wrong in a rule file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RuleMistake {
-    /// Counted from 1.
+pub struct RuleFileError {
+    /// The line of the mistake, counted from 1.
     pub line: usize,
     /// Says what is wrong and what to write instead.
     pub message: String,
 }
 
-impl OwnRule {
+impl CustomRule {
     /// Reads a rule file. `file` is its name in messages.
     ///
     /// # Errors
     /// Every mistake in the header, and the first one in the query.
-    pub fn parse(file: &str, text: &str) -> Result<Self, Vec<RuleMistake>> {
+    pub fn parse(file: &str, text: &str) -> Result<Self, Vec<RuleFileError>> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let (header, query) = match (header::parse(file, text), parse_query(text)) {
+        let (header, query) = match (
+            header::parse_custom_rule_header(file, text),
+            parse_rule_query(text),
+        ) {
             (Ok(header), Ok(query)) => (header, query),
             (header, query) => {
                 let in_header = header.err().into_iter().flatten();
@@ -78,15 +81,15 @@ impl OwnRule {
         rule: Rule,
         id_line: usize,
         mut needs: Vec<String>,
-        query: Passed,
+        query: ValidatedSql,
         text: &str,
-    ) -> Result<Self, Vec<RuleMistake>> {
+    ) -> Result<Self, Vec<RuleFileError>> {
         // A missing policy value is NULL in the query. Comparing with it finds no row, which would look like a pass.
-        for key in policy_keys_read(&query.text) {
-            if !policy_keys().contains(&key) {
-                let known = policy_keys().join(", ");
-                return Err(vec![RuleMistake {
-                    line: line_of(text, &key),
+        for key in rule_setting_keys_in_query(&query.text) {
+            if !rule_setting_keys().contains(&key) {
+                let known = rule_setting_keys().join(", ");
+                return Err(vec![RuleFileError {
+                    line: line_number_of_sql_name(text, &key),
                     message: format!(
                         "$3 has no key '{key}'. It holds the rule settings, so use one of \
                          {known}"
@@ -106,46 +109,56 @@ impl OwnRule {
         })
     }
 
-    fn coverage(&self) -> Coverage {
+    fn row_coverage(&self) -> RuleRowCoverage {
         if self.query.parameters.contains(&1) {
-            Coverage::Window
+            RuleRowCoverage::Window
         } else {
-            Coverage::AllRows
+            RuleRowCoverage::AllRows
         }
     }
 }
 
 /// The ids of the rules in `queries/rules`.
-pub fn built_in_ids() -> Vec<String> {
-    library::rules()
-        .filter_map(|(file, text)| profile::header::parse(file, text))
+pub fn built_in_rule_ids() -> Vec<String> {
+    library::built_in_rule_files()
+        .filter_map(|(file, text)| profile::header::parse_built_in_rule_header(file, text))
         .map(|(rule, ..)| rule.id)
         .collect()
 }
 
-/// Adds the team's rules to a profile, and moves the rules that are switched off to its list of those.
-pub async fn apply(settings: &RuleSettings, profile: &mut Profile, reading: &mut impl Database) {
-    Box::pin(replacement::apply(&settings.replacements, profile, reading)).await;
+/// Adds the team's own rules to a database's query profile, and moves the rules that are switched off to its list of
+/// disabled rules.
+pub async fn apply_rule_settings(
+    settings: &RuleSettings,
+    profile: &mut QueryProfile,
+    reading: &mut impl Database,
+) {
+    Box::pin(replacement::apply_query_files(
+        &settings.replacements,
+        profile,
+        reading,
+    ))
+    .await;
     let is_off = |rule: &Rule| settings.off.iter().any(|off| off.id == rule.id);
     for own in &settings.own {
         if is_off(&own.rule) {
             profile.rules_off.push((own.rule.clone(), String::new()));
             continue;
         }
-        let (checked, unfit) = match statement::prepare(own, reading).await {
+        let (checked, unfit) = match statement::prepare_custom_rule(own, reading).await {
             Ok(checked) => (checked, None),
             // The query was not accepted, so none of its text is kept where it could be sent.
             Err(error) => (
-                Checked::written(&own.rule.file, String::new(), ""),
+                Checked::from_generated_sql(&own.rule.file, String::new(), ""),
                 Some(error),
             ),
         };
-        profile.rules.push(RuleFile {
+        profile.rules.push(PreparedRule {
             rule: own.rule.clone(),
             needs: own.needs.clone(),
             checked,
             proof: None,
-            coverage: own.coverage(),
+            coverage: own.row_coverage(),
             unfit,
         });
     }
@@ -160,9 +173,9 @@ pub async fn apply(settings: &RuleSettings, profile: &mut Profile, reading: &mut
     }
 }
 
-fn parse_query(text: &str) -> Result<Passed, RuleMistake> {
-    if query_lines(text).next().is_none() {
-        return Err(RuleMistake {
+fn parse_rule_query(text: &str) -> Result<ValidatedSql, RuleFileError> {
+    if numbered_sql_lines(text).next().is_none() {
+        return Err(RuleFileError {
             line: text.lines().count().max(1),
             message:
                 "the file has no query. Below the header, write one SELECT that returns the rows \
@@ -170,21 +183,22 @@ fn parse_query(text: &str) -> Result<Passed, RuleMistake> {
                     .to_owned(),
         });
     }
-    gate::read(Form::Rule, text).map_err(|refused| RuleMistake {
+    gate::validate_sql(SqlTextKind::Rule, text).map_err(|refused| RuleFileError {
         line: usize::try_from(refused.at.line).unwrap_or(1),
         message: refused.why,
     })
 }
 
-/// The keys of the JSON document in `$3`.
-fn policy_keys() -> Vec<String> {
-    let policy = serde_json::json!(RulePolicy::default());
+/// Returns the keys of the JSON document of rule settings, which a rule's query gets as `$3`.
+fn rule_setting_keys() -> Vec<String> {
+    let policy = serde_json::json!(RuleParameters::default());
     let keys = policy.as_object().into_iter().flat_map(|keys| keys.keys());
     keys.cloned().collect()
 }
 
-/// The keys that a query reads with `$3 ->> 'key'`. The gate has written the parameter as `$3::jsonb`.
-fn policy_keys_read(sql: &str) -> Vec<String> {
+/// Returns the keys of the rule settings that a query reads with `$3 ->> 'key'`. SQL validation has rewritten the
+/// parameter as `$3::jsonb`.
+fn rule_setting_keys_in_query(sql: &str) -> Vec<String> {
     let key_at_start = |rest: &str| {
         let (operator, rest) = rest.split_once('\'')?;
         let mut operator = operator.to_lowercase().replace("::jsonb", "");
@@ -199,20 +213,20 @@ fn policy_keys_read(sql: &str) -> Vec<String> {
 }
 
 /// The numbered lines of a file that are neither empty nor a comment.
-fn query_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+fn numbered_sql_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     (1..)
         .zip(text.lines().map(str::trim))
         .filter(|(_, line)| !line.is_empty() && !line.starts_with("--"))
 }
 
 /// The first line of the query that has this name, or else the line on which the query begins.
-fn line_of(text: &str, name: &str) -> usize {
+fn line_number_of_sql_name(text: &str, name: &str) -> usize {
     let has_name = |line: &str| {
         line.split(|c: char| !c.is_alphanumeric() && c != '_')
             .any(|word| !word.is_empty() && word.eq_ignore_ascii_case(name))
     };
-    query_lines(text)
+    numbered_sql_lines(text)
         .find(|(_, line)| has_name(line))
-        .or_else(|| query_lines(text).next())
+        .or_else(|| numbered_sql_lines(text).next())
         .map_or(1, |(number, _)| number)
 }

@@ -7,169 +7,175 @@ use std::collections::BTreeMap;
 
 use super::library;
 use super::named_query::NamedQuery;
-use super::own_rules::Replacement;
+use super::own_rules::QueryFileOutcome;
 use super::statement::Checked;
 use crate::{Relation, Schema};
 use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
-use payments::application::Application;
-use payments::policy::RulePolicy;
+use payments::application::FinishViaApplicationConfig;
+use payments::policy::RuleParameters;
 use payments::rule::Rule;
 use payments::terms::{
-    ColumnWrite, DirectWrites, MappingVersion, Orders, PaymentRow, RecordWrite, StagingCharges,
+    ChargeModesAllowedInStaging, ColumnWriteOnResume, DirectWriteSupport, IdempotencyRecordWrite,
+    OrderPaymentModel, PaymentRowInsertTiming, TableMappingVersion,
 };
 use payments::time::Seconds;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
-/// The ending of every message about an older schema.
-pub const UPGRADE: &str =
+/// The ending of every message about an outdated version of schema `unstuck`.
+pub const UPGRADE_NEEDED_MESSAGE: &str =
     "Schema unstuck is from an older release. To upgrade it, run unstuck install --apply";
 
 /// The message for every query that needs schema `unstuck` when it is not installed.
-pub const NOT_INSTALLED: &str =
+pub const NOT_INSTALLED_MESSAGE: &str =
     "Schema unstuck is not installed in this database. See: unstuck install --print";
 
-/// The message for those queries where it is installed, and the database user has none of its roles.
-const NOT_A_READER: &str = "This database user may not read schema unstuck. Ask an administrator for its reader or operator role";
+/// The message for queries that need schema `unstuck` when it is installed, but the database user has none of its
+/// roles.
+const NO_READ_ACCESS_MESSAGE: &str = "This database user may not read schema unstuck. Ask an administrator for its reader or operator role";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RuleFile {
+pub struct PreparedRule {
     pub rule: Rule,
-    /// The policy values it cannot be judged without.
+    /// The values of `[policy.rules]` without which the rule cannot be checked.
     pub needs: Vec<String>,
-    /// The query whose result must be empty.
+    /// The query that finds violations of the rule. Its result must be empty.
     pub checked: Checked,
-    /// The index with which no row can break it.
-    pub proof: Option<Proof>,
-    pub coverage: Coverage,
-    /// Why the server does not take the query.
+    /// The unique index that makes a violation of the rule impossible.
+    pub proof: Option<RuleEnforcingIndex>,
+    pub coverage: RuleRowCoverage,
+    /// The reason why the server rejects the rule's query.
     pub unfit: Option<StoreError>,
 }
 
 /// The rows that one run of a rule's query checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Coverage {
-    /// Those touched between `$1` and `$2`. Older rows are checked in the background.
+pub enum RuleRowCoverage {
+    /// A run checks the rows touched between `$1` and `$2`. Older rows are checked in the background.
     Window,
-    /// All of them, because the query does not use `$1`.
+    /// A run checks all rows, because the query does not use `$1`.
     AllRows,
 }
 
-/// A unique index that proves a rule. One over fewer of the columns, or over all rows, proves it too.
+/// A unique index that makes a violation of a rule impossible. An index over fewer of the columns, or over all rows,
+/// does so too.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Proof {
+pub struct RuleEnforcingIndex {
     pub table: String,
     pub columns: Vec<String>,
-    /// Which rows it is over, as `proof.sql` compares it.
+    /// The condition for the rows that the index covers, in the form in which `proof.sql` compares it.
     pub only: String,
 }
 
 /// How much of schema `unstuck` the queries can read. Each level includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Installed {
-    /// The schema is missing: the console only reads.
+pub enum SchemaInstallLevel {
+    /// Schema `unstuck` is not installed, so the console is read-only.
     No,
-    /// The schema is there, and this database user may read only the team's tables.
+    /// Schema `unstuck` is installed, but this database user may read only the team's tables.
     Hidden,
-    /// Version 1: the action log.
+    /// Version 1 of schema `unstuck` is installed, which has the audit log.
     LogOnly,
-    /// Version 2: also look-ups, notes and approvals.
+    /// Version 2 of schema `unstuck` is installed, which also stores provider look-ups, notes and approvals.
     Log,
-    /// Version 2 with its settlement reports.
+    /// Version 2 of schema `unstuck` is installed, together with its settlement reports.
     Reports,
     Current,
 }
 
-impl Installed {
-    /// What to do about a query that needs more.
-    pub(super) fn lack(self) -> &'static str {
+impl SchemaInstallLevel {
+    /// Returns the message for a query that needs more of schema `unstuck` than this level provides.
+    pub(super) fn unavailable_message(self) -> &'static str {
         match self {
-            Self::No => NOT_INSTALLED,
-            Self::Hidden => NOT_A_READER,
-            Self::LogOnly | Self::Log | Self::Reports | Self::Current => UPGRADE,
+            Self::No => NOT_INSTALLED_MESSAGE,
+            Self::Hidden => NO_READ_ACCESS_MESSAGE,
+            Self::LogOnly | Self::Log | Self::Reports | Self::Current => UPGRADE_NEEDED_MESSAGE,
         }
     }
 }
 
-/// What the installed function does with a step of `[finish]`.
+/// What the installed database function writes for one step of `[finish]`, such as marking a payment as paid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Effects {
-    pub record: RecordWrite,
+pub struct DirectWriteEffects {
+    pub record: IdempotencyRecordWrite,
     pub updates_payment: bool,
-    /// Whether it inserts the payment of an operation that has none.
+    /// Whether the `[finish]` step inserts a payment row for an operation that has none.
     pub inserts_payment: bool,
-    /// The relation whose attempt it raises.
+    /// The mapped table whose attempt counter the `[finish]` step increments.
     pub attempt_on: Option<Relation>,
-    /// Whether the inserted payment names its order.
+    /// Whether the inserted payment row refers to its order.
     pub needs_order: bool,
-    pub order: ColumnWrite,
-    /// Whether it renews the record's `expires_at`.
-    pub expiry: ColumnWrite,
-    /// The relations in whose `provider_ref` it stores the charge's id.
+    pub order: ColumnWriteOnResume,
+    /// Whether the `[finish]` step renews the idempotency record's `expires_at`.
+    pub expiry: ColumnWriteOnResume,
+    /// The mapped tables in whose `provider_ref` the `[finish]` step stores the charge's id.
     pub charge_on: [Option<Relation>; 2],
 }
 
-/// What the mapping says about finishing and holding an operation.
+/// What the table mapping says about marking a payment as paid or failed, and about placing an operator's hold on it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct WriteTerms {
-    pub adopt: Option<Effects>,
-    pub fail: Option<Effects>,
-    /// The relation whose lease a hold writes.
+pub struct WriteCapabilities {
+    pub adopt: Option<DirectWriteEffects>,
+    pub fail: Option<DirectWriteEffects>,
+    /// The mapped table whose lease is written by an operator's hold.
     pub hold: Option<Relation>,
-    pub orders: Orders,
-    pub payment_row: PaymentRow,
+    pub orders: OrderPaymentModel,
+    pub payment_row: PaymentRowInsertTiming,
     pub worker_life: Option<Seconds>,
-    pub staging_charges: StagingCharges,
+    pub staging_charges: ChargeModesAllowedInStaging,
 }
 
 #[derive(Debug, Clone)]
-pub struct Profile {
+pub struct QueryProfile {
     pub name: String,
     /// Every table that the queries are known to read.
     pub tables: Vec<String>,
-    pub rules: Vec<RuleFile>,
-    /// Invariants that this schema cannot be judged by, and why.
+    pub rules: Vec<PreparedRule>,
+    /// The rules that cannot be checked on this schema, each with the reason.
     pub rules_off: Vec<(Rule, String)>,
     /// How often an order may be paid.
-    pub order_paid: OrderPaid,
-    pub terms: WriteTerms,
-    pub direct_writes: DirectWrites,
-    pub application: Option<Application>,
-    /// What plans are bound to. It is set only where the current schema `unstuck` is installed.
-    pub version: Option<MappingVersion>,
-    /// Signals that `get_pulse` has no row for because there is no table for them, and why.
+    pub order_paid: PaymentsAllowedPerOrder,
+    pub terms: WriteCapabilities,
+    pub direct_writes: DirectWriteSupport,
+    pub application: Option<FinishViaApplicationConfig>,
+    /// The version of the table mapping that plans are bound to. It is set only where the current schema `unstuck` is
+    /// installed.
+    pub version: Option<TableMappingVersion>,
+    /// The monitored counts that the query `get_pulse` does not return because no table is mapped for them, each with
+    /// the reason.
     pub signals_off: BTreeMap<Signal, String>,
     /// The statement of every query, or why it cannot run. `CannotAnswer` means that it is turned
     /// off.
     pub queries: BTreeMap<NamedQuery, Result<Checked, StoreError>>,
     /// What became of each file of `--queries`.
-    pub replacements: Vec<Replacement>,
+    pub replacements: Vec<QueryFileOutcome>,
 }
 
-impl Profile {
-    /// The queries and rules for a schema.
-    pub fn of(schema: &Schema, installed: Installed) -> Self {
-        generate::profile(schema, installed)
+impl QueryProfile {
+    /// Returns the queries and rules that are generated for a database's mapped tables.
+    pub fn for_schema(schema: &Schema, installed: SchemaInstallLevel) -> Self {
+        generate::cached_query_profile(schema, installed)
     }
 
-    /// Fills in every query and rule. `fill` returns the statement of a file, or why there is none.
+    /// Generates the SQL of every query and rule. `fill` returns the statement for a query file, or the reason why
+    /// there is none.
     pub(super) fn new(
         fill: impl Fn(&str) -> Result<Checked, String>,
-        installed: Installed,
+        installed: SchemaInstallLevel,
     ) -> Self {
         let mut rules = Vec::new();
         let mut rules_off = Vec::new();
-        for (file, text) in library::rules() {
-            let Some((rule, needs, proof)) = header::parse(file, text) else {
+        for (file, text) in library::built_in_rule_files() {
+            let Some((rule, needs, proof)) = header::parse_built_in_rule_header(file, text) else {
                 continue;
             };
             match fill(file) {
-                Ok(checked) => rules.push(RuleFile {
+                Ok(checked) => rules.push(PreparedRule {
                     rule,
                     needs,
                     checked,
                     proof,
-                    coverage: Coverage::Window,
+                    coverage: RuleRowCoverage::Window,
                     unfit: None,
                 }),
                 Err(why) => rules_off.push((rule, why)),
@@ -177,8 +183,8 @@ impl Profile {
         }
         let statement = |query: NamedQuery| match fill(&format!("questions/{}.sql", query.as_str()))
         {
-            Ok(_) if installed < query.needs() => Err(StoreError::CannotAnswer {
-                why: installed.lack().to_owned(),
+            Ok(_) if installed < query.required_install_level() => Err(StoreError::CannotAnswer {
+                why: installed.unavailable_message().to_owned(),
             }),
             filled => filled.map_err(|why| StoreError::CannotAnswer { why }),
         };
@@ -187,9 +193,9 @@ impl Profile {
             tables: Vec::new(),
             rules,
             rules_off,
-            order_paid: OrderPaid::Once,
-            terms: WriteTerms::default(),
-            direct_writes: DirectWrites::default(),
+            order_paid: PaymentsAllowedPerOrder::Once,
+            terms: WriteCapabilities::default(),
+            direct_writes: DirectWriteSupport::default(),
             application: None,
             version: None,
             signals_off: BTreeMap::new(),
@@ -200,8 +206,8 @@ impl Profile {
         }
     }
 
-    /// Turns off the rules that cannot be judged without a value that the policy does not give.
-    pub fn turn_off_unconfigured(&mut self, policy: &RulePolicy) {
+    /// Turns off the rules that need a value which `[policy.rules]` does not set.
+    pub fn disable_unconfigured_rules(&mut self, policy: &RuleParameters) {
         let values = serde_json::json!(policy);
         self.rules.retain(|file| {
             let unset = file
@@ -225,8 +231,8 @@ impl Profile {
         });
     }
 
-    /// The query that answers, or the reason why there is none.
-    pub fn query(&self, query: NamedQuery) -> Result<&Checked, StoreError> {
+    /// Returns the statement of a named query, or the reason why it cannot run.
+    pub fn query_statement(&self, query: NamedQuery) -> Result<&Checked, StoreError> {
         let none = || StoreError::CannotAnswer {
             why: "similar cases cannot be searched for until the cause of this case is known"
                 .to_owned(),

@@ -5,14 +5,17 @@
 
 use std::sync::LazyLock;
 
-use super::finish::{Piece, STEP_COLUMNS, Step, pieces};
-use super::link::Link;
-use super::schema::{OWN_KEY, column_sql, source_sql};
-use super::sql::{self, literal, quoted};
-use super::{Kind, Relation, Schema, Source, Table, UNFINISHED, WriteSupport};
+use super::finish::{DirectWriteAction, INSTRUCTION_COLUMNS_ROLE, TemplatePiece, split_template};
+use super::link::PaymentToRecordLink;
+use super::schema::{PAYMENT_IDEMPOTENCY_KEY_ROLE, column_or_expression_sql, column_sql};
+use super::sql::{self, quote_identifier, quote_literal};
+use super::{
+    ColumnRoleKind, ColumnRoleSource, DatabaseTopology, Relation, RelationMapping, Schema,
+    UNFINISHED_PAYMENT_STATES,
+};
 
-/// The states of a payment and the console's words for them. The first that holds counts.
-const STATES: &[(&str, &str)] = &[
+/// The payment states of a mapping, each with the console's name for it. The first state that matches applies.
+const PAYMENT_STATE_NAMES: &[(&str, &str)] = &[
     ("unknown", "unknown"),
     ("open", "pending"),
     ("created", "created"),
@@ -21,151 +24,184 @@ const STATES: &[(&str, &str)] = &[
     ("succeeded", "succeeded"),
 ];
 
-/// The recovery points of a mapping and the console's words for them.
-pub(super) const POINTS: &[(&str, &str)] = &[
+/// The recovery points of a table mapping, each with the console's name for it.
+pub(super) const RECOVERY_POINT_NAMES: &[(&str, &str)] = &[
     ("not_sent", "created"),
     ("maybe_sent", "provider_called"),
     ("charged", "charged"),
 ];
 
-/// How long a lock counts as live for actions where the mapping has `locked_at` and no `lease`.
+/// How many seconds a lock counts as active for operators' actions, if the table mapping has `locked_at` and no
+/// `lease`.
 pub const ASSUMED_LEASE_SECONDS: u64 = 900;
 
-const NO_TIME: &str = "NULL::timestamptz";
+const NULL_TIMESTAMP_SQL: &str = "NULL::timestamptz";
 
-/// The name of a relation's WITH entry. No table has such a name: the entry would hide it from a mapping's own SQL.
-pub(super) fn entry_name(relation: Relation) -> String {
+/// Returns the name of a relation's common table expression (CTE). No table has such a name, because the CTE would hide
+/// that table from the mapping's own SQL.
+pub(super) fn cte_name(relation: Relation) -> String {
     format!("unstuck_{}", relation.as_str())
 }
 
-/// One relation of a schema.
+/// One relation together with its schema and its mapped table. It generates the SQL of the relation's columns.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Bound<'s> {
+pub(super) struct MappedRelation<'s> {
     pub schema: &'s Schema,
     pub relation: Relation,
-    pub table: &'s Table,
+    pub table: &'s RelationMapping,
 }
 
 impl Schema {
-    /// A relation that nobody mapped has every column and no row, so that a query needs no case for it.
-    pub(super) fn bound(&self, relation: Relation) -> Bound<'_> {
-        static NO_ROWS: LazyLock<Table> = LazyLock::new(|| Table {
+    /// Returns a relation with its mapped table. An unmapped relation has every column and no rows, so that a query
+    /// needs no special case for it.
+    pub(super) fn mapped_relation(&self, relation: Relation) -> MappedRelation<'_> {
+        static EMPTY_TABLE: LazyLock<RelationMapping> = LazyLock::new(|| RelationMapping {
             from: "SELECT 1 WHERE false".to_owned(),
-            ..Table::default()
+            ..RelationMapping::default()
         });
-        Bound {
+        MappedRelation {
             schema: self,
             relation,
-            table: self.table(relation).unwrap_or(&NO_ROWS),
+            table: self.table(relation).unwrap_or(&EMPTY_TABLE),
         }
     }
 }
 
-impl<'s> Bound<'s> {
-    pub(super) fn source(&self, role: &str) -> Option<&'s Source> {
-        self.table.source(role)
+impl<'s> MappedRelation<'s> {
+    pub(super) fn column_role_source(&self, role: &str) -> Option<&'s ColumnRoleSource> {
+        self.table.column_role_source(role)
     }
 
-    pub(super) fn type_of(&self, source: &Source) -> &'s str {
-        let own = self.schema.type_of(self.relation, source);
+    pub(super) fn column_source_type(&self, source: &ColumnRoleSource) -> &'s str {
+        let own = self.schema.column_source_type(self.relation, source);
         // Two spellings of an order's id are one order if its own table says so.
         let orders = self.schema.table(Relation::Orders);
-        let order_id = orders.and_then(|orders| orders.source("id"));
+        let order_id = orders.and_then(|orders| orders.column_role_source("id"));
         let ignores_case = sql::is_text(own)
-            && self.source("order_id") == Some(source)
-            && order_id.is_some_and(|id| self.schema.type_of(Relation::Orders, id) == sql::CITEXT);
+            && self.column_role_source("order_id") == Some(source)
+            && order_id.is_some_and(|id| {
+                self.schema.column_source_type(Relation::Orders, id) == sql::CITEXT
+            });
         if ignores_case { sql::CITEXT } else { own }
     }
 
-    /// What follows the select list.
-    pub(super) fn rows(&self) -> String {
-        match self.source("only") {
-            Some(Source::Where(condition)) => format!(
+    /// Returns the FROM clause of the relation, with the WHERE clause of its `only` filter if it has one.
+    pub(super) fn filtered_from_clause_sql(&self) -> String {
+        match self.column_role_source("only") {
+            Some(ColumnRoleSource::Where(condition)) => format!(
                 "FROM {} WHERE ({condition})",
-                self.schema.named_t(self.table)
+                self.schema.aliased_table_sql(self.table)
             ),
-            _ => format!("FROM {}", self.schema.named_t(self.table)),
+            _ => format!("FROM {}", self.schema.aliased_table_sql(self.table)),
         }
     }
 
-    /// Every column that a query may use: its name and its SQL.
+    /// Returns the name and the SQL of every column that a query may use from this mapped table.
     pub(super) fn columns(&self) -> Vec<(String, String)> {
         let mut columns = Vec::new();
-        for (role, kind, required) in self.relation.roles() {
-            self.add_role(role, *kind, *required, &mut columns);
+        for (role, kind, required) in self.relation.column_roles() {
+            self.add_columns_for_role(role, *kind, *required, &mut columns);
         }
-        for (name, sql) in self.derived() {
+        for (name, sql) in self.derived_columns() {
             columns.retain(|(other, _)| other != name);
             columns.push((name.to_owned(), sql));
         }
         columns
     }
 
-    fn add_role(
+    fn add_columns_for_role(
         &self,
         role: &str,
-        kind: Kind,
+        kind: ColumnRoleKind,
         required: bool,
         columns: &mut Vec<(String, String)>,
     ) {
-        let source = self.source(role);
+        let source = self.column_role_source(role);
         let (value, raw) = match kind {
-            Kind::Id if required => (self.id_text(source), Some(self.id_raw(source))),
-            Kind::Id => (self.optional_id_text(source), Some(self.id_raw(source))),
-            Kind::Scope if source.is_none() && self.relation == Relation::ApiRequests => {
-                (text(None), Some(text(None)))
+            ColumnRoleKind::Id if required => (
+                self.id_text_sql(source),
+                Some(self.comparable_id_sql(source)),
+            ),
+            ColumnRoleKind::Id => (
+                self.optional_id_text_sql(source),
+                Some(self.comparable_id_sql(source)),
+            ),
+            ColumnRoleKind::Scope if source.is_none() && self.relation == Relation::ApiRequests => {
+                (
+                    column_source_as_text_sql(None),
+                    Some(column_source_as_text_sql(None)),
+                )
             }
-            Kind::Scope => (self.scope_text(source), Some(self.scope_raw(source))),
-            Kind::Serial => (
+            ColumnRoleKind::Scope => (
+                self.scope_text_sql(source),
+                Some(self.comparable_scope_sql(source)),
+            ),
+            ColumnRoleKind::Serial => (
                 source
-                    .and_then(source_sql)
+                    .and_then(column_or_expression_sql)
                     .unwrap_or_else(|| "NULL::bigint".to_owned()),
                 None,
             ),
-            Kind::Text => (text(source), None),
-            Kind::ProviderKey => (self.provider_key(source), None),
-            Kind::Amount => (self.amount(), Some(self.amount_raw())),
-            Kind::Number => (self.number(source), None),
-            Kind::Time => {
-                let (raw, instant) = self.time(source);
+            ColumnRoleKind::Text => (column_source_as_text_sql(source), None),
+            ColumnRoleKind::ProviderKey => (self.provider_key_sql(source), None),
+            ColumnRoleKind::Amount => (
+                self.amount_in_minor_units_sql(),
+                Some(self.stored_amount_sql()),
+            ),
+            ColumnRoleKind::Number => (self.integer_sql(source), None),
+            ColumnRoleKind::Time => {
+                let (raw, instant) = self.raw_and_timestamptz_sql(source);
                 (instant, Some(raw))
             }
-            Kind::State => {
-                return columns.push((format!("is_{role}"), format!("({})", self.state(role))));
+            ColumnRoleKind::State => {
+                return columns.push((
+                    format!("is_{role}"),
+                    format!("({})", self.state_condition(role)),
+                ));
             }
-            Kind::Setting(_)
-            | Kind::Zone
-            | Kind::Words
-            | Kind::Duration
-            | Kind::Filter
-            | Kind::Link
-            | Kind::Points => return,
+            ColumnRoleKind::Setting(_)
+            | ColumnRoleKind::Zone
+            | ColumnRoleKind::Words
+            | ColumnRoleKind::Duration
+            | ColumnRoleKind::Filter
+            | ColumnRoleKind::Link
+            | ColumnRoleKind::Points => return,
         };
         columns.push((role.to_owned(), value));
         columns.extend(raw.map(|raw| (format!("{role}_raw"), raw)));
     }
 
-    /// The columns that follow from several roles. One with the name of a role replaces it.
-    fn derived(&self) -> Vec<(&'static str, String)> {
+    /// Returns the columns that are computed from several column roles. A computed column replaces the role of the same
+    /// name.
+    fn derived_columns(&self) -> Vec<(&'static str, String)> {
         let mut columns = Vec::new();
         match self.relation {
             Relation::Payments => {
-                columns.extend(self.link_columns());
+                columns.extend(self.idempotency_link_columns());
                 columns.extend(self.payment_columns());
-                columns.extend(self.operation_columns());
+                columns.extend(self.lease_and_version_columns());
             }
             Relation::IdempotencyKeys => {
-                columns.extend(self.record_columns());
-                columns.extend(self.operation_columns());
+                columns.extend(self.idempotency_record_columns());
+                columns.extend(self.lease_and_version_columns());
             }
-            Relation::Transitions => columns.extend(self.transition_columns()),
+            Relation::Transitions => columns.extend(self.status_transition_columns()),
             Relation::Outbox => {
-                columns.push(("place", self.place(self.time(self.source("created_at")).0)));
+                columns.push((
+                    "place",
+                    self.insertion_order_sql(
+                        self.raw_and_timestamptz_sql(self.column_role_source("created_at"))
+                            .0,
+                    ),
+                ));
             }
             Relation::SettlementLines => {
-                columns.push(("place", self.place(self.id_text(self.source("id")))));
+                columns.push((
+                    "place",
+                    self.insertion_order_sql(self.id_text_sql(self.column_role_source("id"))),
+                ));
             }
-            Relation::ProviderCalls if !self.table.has("charge") => {
+            Relation::ProviderCalls if !self.table.has_column_role("charge") => {
                 columns.push(("is_charge", "true".to_owned()));
             }
             Relation::Orders => columns.extend(self.order_columns()),
@@ -181,107 +217,127 @@ impl<'s> Bound<'s> {
     }
 
     fn payment_columns(&self) -> Vec<(&'static str, String)> {
-        let word = text(self.source("status"));
-        let cases = STATES
+        let word = column_source_as_text_sql(self.column_role_source("status"));
+        let cases = PAYMENT_STATE_NAMES
             .iter()
-            .map(|(role, word)| format!("WHEN {} THEN '{word}'", self.state(role)));
+            .map(|(role, word)| format!("WHEN {} THEN '{word}'", self.state_condition(role)));
         let cases = cases.collect::<Vec<_>>().join(" ");
         let by_urgency = ["unknown", "open", "created", "succeeded"].iter().zip(0..);
-        let urgency =
-            by_urgency.map(|(role, rank)| format!("WHEN {} THEN {rank}", self.state(role)));
+        let urgency = by_urgency
+            .map(|(role, rank)| format!("WHEN {} THEN {rank}", self.state_condition(role)));
         vec![
-            ("is_unfinished", format!("({})", self.one_of(UNFINISHED))),
-            ("is_major", self.is_major().to_string()),
+            (
+                "is_unfinished",
+                format!("({})", self.any_state_condition(UNFINISHED_PAYMENT_STATES)),
+            ),
+            ("is_major", self.uses_major_units().to_string()),
             (
                 "status",
                 format!("CASE {cases} ELSE coalesce({word}, 'NULL') END"),
             ),
             ("status_word", word),
-            (STEP_COLUMNS, text(self.source(STEP_COLUMNS))),
+            (
+                INSTRUCTION_COLUMNS_ROLE,
+                column_source_as_text_sql(self.column_role_source(INSTRUCTION_COLUMNS_ROLE)),
+            ),
             ("is_unnamed", format!("CASE {cases} END IS NULL")),
             (
                 "urgency",
                 format!("CASE {} ELSE 4 END", urgency.collect::<Vec<_>>().join(" ")),
             ),
-            ("currency", self.currency()),
+            ("currency", self.currency_sql()),
         ]
     }
 
-    /// What the guard knows about an order. `[finish]` supplies the status and its paid value where the mapping lacks them.
+    /// Returns the columns of an order that the safety checks read. `[finish]` supplies the status and its paid value
+    /// where the table mapping lacks them.
     fn order_columns(&self) -> Vec<(&'static str, String)> {
-        let status = text(self.schema.order_status().as_ref());
-        let is_served = match self.schema.order_status_after(Step::Adopt) {
-            Some(paid) if !self.table.has("paid") => format!("{status} = {}", literal(&paid)),
-            Some(_) | None => self.state("paid"),
+        let status = column_source_as_text_sql(self.schema.order_status_source().as_ref());
+        let is_served = match self
+            .schema
+            .order_status_set_by_action(DirectWriteAction::Adopt)
+        {
+            Some(paid) if !self.table.has_column_role("paid") => {
+                format!("{status} = {}", quote_literal(&paid))
+            }
+            Some(_) | None => self.state_condition("paid"),
         };
         vec![
             ("guarded_status", status),
             ("is_served", format!("({is_served})")),
-            ("row_version", self.row_version().to_owned()),
+            ("row_version", self.row_version_sql().to_owned()),
         ]
     }
 
-    /// Equal values do not show that nobody wrote the row: a lock can be taken and freed again.
-    fn row_version(&self) -> &'static str {
-        if self.has_xmin() && self.schema.writes == WriteSupport::OneServer {
+    /// Returns the SQL of a row's version, with `xmin` where possible. Equal values alone do not show that nobody wrote
+    /// the row, because a lock can be taken and freed again.
+    fn row_version_sql(&self) -> &'static str {
+        if self.has_xmin() && self.schema.writes == DatabaseTopology::OneServer {
             "(ROW(t.*)::text || '@' || t.xmin::text)"
         } else {
             "ROW(t.*)::text"
         }
     }
 
-    fn record_columns(&self) -> Vec<(&'static str, String)> {
-        let in_progress = self.state("in_progress");
-        let not_done = format!("({}) IS NOT TRUE", self.state("done"));
-        let is_open = if self.table.has("unknown") {
+    fn idempotency_record_columns(&self) -> Vec<(&'static str, String)> {
+        let in_progress = self.state_condition("in_progress");
+        let not_done = format!("({}) IS NOT TRUE", self.state_condition("done"));
+        let is_open = if self.table.has_column_role("unknown") {
             format!(
                 "(({in_progress}) OR (({}) AND {not_done}))",
-                self.state("unknown")
+                self.state_condition("unknown")
             )
         } else {
             format!("({in_progress})")
         };
-        let may_be_open = if self.table.has("in_progress") {
+        let may_be_open = if self.table.has_column_role("in_progress") {
             is_open.clone()
         } else {
             not_done
         };
-        let body = self.source("response_body");
-        let lacks_body = match body.and_then(|body| Some((source_sql(body)?, self.type_of(body)))) {
+        let body = self.column_role_source("response_body");
+        let lacks_body = match body.and_then(|body| {
+            Some((
+                column_or_expression_sql(body)?,
+                self.column_source_type(body),
+            ))
+        }) {
             Some((body, "jsonb")) => format!("({body} IS NULL OR {body} = 'null'::jsonb)"),
             Some((body, _)) => format!("({body} IS NULL)"),
             None => "false".to_owned(),
         };
-        let (_, created_at) = self.time(self.source("created_at"));
-        let idle_since = format!("coalesce({}, {created_at})", self.lease_end(0));
+        let (_, created_at) = self.raw_and_timestamptz_sql(self.column_role_source("created_at"));
+        let idle_since = format!("coalesce({}, {created_at})", self.lease_end_sql(0));
         vec![
             ("is_open", is_open),
             ("may_be_open", may_be_open),
             ("lacks_body", lacks_body),
             ("idle_since", idle_since),
-            ("recovery_point", self.recovery_point()),
+            ("recovery_point", self.recovery_point_sql()),
         ]
     }
 
-    /// What records and payments both have: a lease, a time of the last change and a version.
-    fn operation_columns(&self) -> Vec<(&'static str, String)> {
-        let (_, created_at) = self.time(self.source("created_at"));
-        let (changed_raw, changed_at) = self.time(self.changed());
+    /// Returns the columns that records and payments both have: a lease, the time of the last change and a version.
+    fn lease_and_version_columns(&self) -> Vec<(&'static str, String)> {
+        let (_, created_at) = self.raw_and_timestamptz_sql(self.column_role_source("created_at"));
+        let (changed_raw, changed_at) =
+            self.raw_and_timestamptz_sql(self.last_change_time_source());
         // A lease that is NULL is free. It was freed by the row's last change at the latest.
         let lease_until = if self.table.has_lease() {
             format!(
                 "coalesce({}, {})",
-                self.lease_end(ASSUMED_LEASE_SECONDS),
-                self.time(self.source("updated_at")).1
+                self.lease_end_sql(ASSUMED_LEASE_SECONDS),
+                self.raw_and_timestamptz_sql(self.column_role_source("updated_at"))
+                    .1
             )
         } else {
-            NO_TIME.to_owned()
+            NULL_TIMESTAMP_SQL.to_owned()
         };
         // Once a record is finished, a column that is also its expiry no longer holds a lease.
-        let lease_until = match self.source("expires_at") {
-            Some(expiry) if self.source("lease_until") == Some(expiry) => format!(
+        let lease_until = match self.column_role_source("expires_at") {
+            Some(expiry) if self.column_role_source("lease_until") == Some(expiry) => format!(
                 "CASE WHEN ({}) IS NOT TRUE THEN {lease_until} END",
-                self.one_of(&["done", "failed"])
+                self.any_state_condition(&["done", "failed"])
             ),
             Some(_) | None => lease_until,
         };
@@ -293,32 +349,36 @@ impl<'s> Bound<'s> {
                 format!("coalesce({changed_at}, {created_at})"),
             ),
             ("row_text", "ROW(t.*)::text".to_owned()),
-            ("row_version", self.row_version().to_owned()),
+            ("row_version", self.row_version_sql().to_owned()),
         ]
     }
 
     fn has_xmin(&self) -> bool {
         self.schema
-            .found(self.relation)
+            .catalog_table(self.relation)
             .is_some_and(|table| table.is_table && !table.is_remote && !table.is_replicated)
     }
 
-    /// The row version on Citus, which `near_rows.sql` reads through an entry of its own: Citus fails on a system column wherever it
-    /// finds that no shard can match. The row's text is left out, because a worker would write it in its own time zone.
-    pub(super) fn stamp(&self) -> Option<&'static str> {
+    /// Returns the SQL of a row's version on Citus. `near_rows.sql` reads it through a CTE of its own, because Citus
+    /// fails on a system column wherever it finds that no shard can match. The row's text is left out, because a worker
+    /// node would format it in its own time zone.
+    pub(super) fn xmin_version_sql(&self) -> Option<&'static str> {
         self.has_xmin().then_some("('@' || t.xmin::text)")
     }
 
-    /// The states of a transition in the console's words. They are written in the words of the payment's status.
-    fn transition_columns(&self) -> Vec<(&'static str, String)> {
-        let payments = self.schema.bound(Relation::Payments);
+    /// Returns the columns of a transition, with its states translated to the console's names. The table stores them as
+    /// values of the payment's status.
+    fn status_transition_columns(&self) -> Vec<(&'static str, String)> {
+        let payments = self.schema.mapped_relation(Relation::Payments);
         let translated = |role: &str| {
-            let word = text(self.source(role));
-            let cases = STATES.iter().flat_map(|(state, ours)| {
-                let theirs = payments.source(state).map_or(&[][..], Source::words);
+            let word = column_source_as_text_sql(self.column_role_source(role));
+            let cases = PAYMENT_STATE_NAMES.iter().flat_map(|(state, ours)| {
+                let theirs = payments
+                    .column_role_source(state)
+                    .map_or(&[][..], ColumnRoleSource::column_names_or_status_values);
                 theirs
                     .iter()
-                    .map(move |theirs| format!(" WHEN {} THEN '{ours}'", literal(theirs)))
+                    .map(move |theirs| format!(" WHEN {} THEN '{ours}'", quote_literal(theirs)))
             });
             let cases: String = cases.collect();
             if cases.is_empty() {
@@ -331,54 +391,65 @@ impl<'s> Bound<'s> {
         let to = translated("to_status");
         let is_renaming = format!(
             "(({from} = {to} AND {} <> {}) IS TRUE)",
-            text(self.source("from_status")),
-            text(self.source("to_status"))
+            column_source_as_text_sql(self.column_role_source("from_status")),
+            column_source_as_text_sql(self.column_role_source("to_status"))
         );
         vec![
             ("from_status", from),
             ("to_status", to),
             ("is_renaming", is_renaming),
-            ("place", self.place(self.time(self.source("at")).0)),
+            (
+                "place",
+                self.insertion_order_sql(
+                    self.raw_and_timestamptz_sql(self.column_role_source("at"))
+                        .0,
+                ),
+            ),
         ]
     }
 
-    /// What puts rows into the order in which they were written: a numbered id, else `otherwise`.
-    fn place(&self, otherwise: String) -> String {
+    /// Returns the SQL that sorts rows in the order in which they were written: an integer id, or else `otherwise`.
+    fn insertion_order_sql(&self, otherwise: String) -> String {
         let id = self
-            .source("id")
-            .filter(|id| sql::is_integer(self.type_of(id)));
-        id.and_then(source_sql).unwrap_or(otherwise)
+            .column_role_source("id")
+            .filter(|id| sql::is_integer(self.column_source_type(id)));
+        id.and_then(column_or_expression_sql).unwrap_or(otherwise)
     }
 
-    /// Without a time of the last change, windows read what was created in them.
-    fn changed(&self) -> Option<&'s Source> {
-        self.source("updated_at")
-            .or_else(|| self.source("created_at"))
+    /// Returns the source of a row's last change time. Without `updated_at` it is `created_at`, so a time window reads
+    /// the rows that were created in it.
+    fn last_change_time_source(&self) -> Option<&'s ColumnRoleSource> {
+        self.column_role_source("updated_at")
+            .or_else(|| self.column_role_source("created_at"))
     }
 
-    /// The end of the lease, NULL while it is free. `assumed` stands for a `lease` that the mapping does not give.
-    fn lease_end(&self, assumed: u64) -> String {
-        if self.table.has("lease_until") || !self.table.has("locked_at") {
-            return self.time(self.source("lease_until")).1;
+    /// Returns the SQL for the end of the lease, which is NULL while the lease is free. `assumed` is the lease's length
+    /// in seconds if the table mapping sets no `lease`.
+    fn lease_end_sql(&self, assumed: u64) -> String {
+        if self.table.has_column_role("lease_until") || !self.table.has_column_role("locked_at") {
+            return self
+                .raw_and_timestamptz_sql(self.column_role_source("lease_until"))
+                .1;
         }
         let seconds = self
             .table
-            .duration("lease")
+            .duration_setting("lease")
             .map_or(assumed, |lease| lease.0);
         format!(
             "({} + interval '{seconds} seconds')",
-            self.time(self.source("locked_at")).1
+            self.raw_and_timestamptz_sql(self.column_role_source("locked_at"))
+                .1
         )
     }
 
-    fn recovery_point(&self) -> String {
-        let word = text(self.source("recovery_point"));
-        let Some(Source::Parts(points)) = self.source("points") else {
+    fn recovery_point_sql(&self) -> String {
+        let word = column_source_as_text_sql(self.column_role_source("recovery_point"));
+        let Some(ColumnRoleSource::Parts(points)) = self.column_role_source("points") else {
             return word;
         };
-        let cases = POINTS.iter().flat_map(|(point, ours)| {
+        let cases = RECOVERY_POINT_NAMES.iter().flat_map(|(point, ours)| {
             let theirs = points.get(*point).into_iter().flatten();
-            theirs.map(move |theirs| format!(" WHEN {} THEN '{ours}'", literal(theirs)))
+            theirs.map(move |theirs| format!(" WHEN {} THEN '{ours}'", quote_literal(theirs)))
         });
         let cases: String = cases.collect();
         if cases.is_empty() {
@@ -388,14 +459,14 @@ impl<'s> Bound<'s> {
         }
     }
 
-    /// A template is NULL when one of its parts is.
-    fn provider_key(&self, source: Option<&Source>) -> String {
-        let Some(Source::Template(template)) = source else {
-            return text(source);
+    /// Returns the SQL of the provider key. A key from a template is NULL when one of its parts is NULL.
+    fn provider_key_sql(&self, source: Option<&ColumnRoleSource>) -> String {
+        let Some(ColumnRoleSource::Template(template)) = source else {
+            return column_source_as_text_sql(source);
         };
         let is_payment = self.relation == Relation::Payments;
         let link = if is_payment {
-            self.link_columns()
+            self.idempotency_link_columns()
         } else {
             Vec::new()
         };
@@ -405,19 +476,19 @@ impl<'s> Bound<'s> {
                 .map(|(_, sql)| sql.clone())
                 .unwrap_or_default()
         };
-        let part = |piece: Piece<String>| match piece {
-            Piece::Literal(text) => literal(&text),
-            Piece::Placeholder(name) => match name.as_str() {
+        let part = |piece: TemplatePiece<String>| match piece {
+            TemplatePiece::Literal(text) => quote_literal(&text),
+            TemplatePiece::Placeholder(name) => match name.as_str() {
                 "scope" if is_payment => linked("scope"),
-                "scope" => self.scope_text(self.source("scope")),
-                "key" if is_payment => linked(OWN_KEY),
-                "key" => self.id_text(self.source("key")),
-                "payment" if is_payment => self.id_text(self.source("id")),
-                "payment" => self.optional_id_text(self.source("payment_id")),
-                _ => self.optional_id_text(self.source("order_id")),
+                "scope" => self.scope_text_sql(self.column_role_source("scope")),
+                "key" if is_payment => linked(PAYMENT_IDEMPOTENCY_KEY_ROLE),
+                "key" => self.id_text_sql(self.column_role_source("key")),
+                "payment" if is_payment => self.id_text_sql(self.column_role_source("id")),
+                "payment" => self.optional_id_text_sql(self.column_role_source("payment_id")),
+                _ => self.optional_id_text_sql(self.column_role_source("order_id")),
             },
         };
-        let parts: Vec<String> = pieces(template)
+        let parts: Vec<String> = split_template(template)
             .unwrap_or_default()
             .into_iter()
             .map(part)
@@ -425,225 +496,264 @@ impl<'s> Bound<'s> {
         format!("(''::text || {})", parts.join(" || "))
     }
 
-    /// Several states as one list of words where that is possible: the form an index is most likely made with.
-    pub(super) fn one_of(&self, states: &[&str]) -> String {
-        let is_word = |state: &&str| !matches!(self.source(state), Some(Source::Where(_)));
+    /// Returns the condition that a row is in one of these states. Where possible it is one list of status values,
+    /// because an index is most likely defined that way.
+    pub(super) fn any_state_condition(&self, states: &[&str]) -> String {
+        let is_word = |state: &&str| {
+            !matches!(
+                self.column_role_source(state),
+                Some(ColumnRoleSource::Where(_))
+            )
+        };
         if states.iter().all(is_word) {
-            return self.has_word_of(states);
+            return self.status_in_list_condition(states);
         }
         states
             .iter()
-            .map(|state| format!("({})", self.state(state)))
+            .map(|state| format!("({})", self.state_condition(state)))
             .collect::<Vec<_>>()
             .join(" OR ")
     }
 
-    /// The condition of a state. A state that nothing stands for is never true.
-    fn state(&self, role: &str) -> String {
-        match self.source(role) {
-            Some(Source::Where(condition)) => condition.clone(),
-            _ => self.has_word_of(&[role]),
+    /// Returns the SQL condition that a row is in a state. The condition of an unmapped state is never true.
+    fn state_condition(&self, role: &str) -> String {
+        match self.column_role_source(role) {
+            Some(ColumnRoleSource::Where(condition)) => condition.clone(),
+            _ => self.status_in_list_condition(&[role]),
         }
     }
 
-    /// Whether the status has a word of these states.
-    fn has_word_of(&self, states: &[&str]) -> String {
+    /// Returns the SQL condition that the status column has one of the values that are mapped to these states.
+    fn status_in_list_condition(&self, states: &[&str]) -> String {
         let words = states
             .iter()
-            .filter_map(|state| self.source(state))
-            .flat_map(Source::words);
-        let words: Vec<String> = words.map(|word| literal(word)).collect();
-        match self.source("status") {
+            .filter_map(|state| self.column_role_source(state))
+            .flat_map(ColumnRoleSource::column_names_or_status_values);
+        let words: Vec<String> = words.map(|word| quote_literal(word)).collect();
+        match self.column_role_source("status") {
             Some(status)
                 if self.schema.is_for_functions
-                    && self.type_of(status) == sql::CITEXT
+                    && self.column_source_type(status) == sql::CITEXT
                     && !words.is_empty() =>
             {
                 let words: Vec<String> =
                     words.iter().map(|word| format!("lower({word})")).collect();
-                format!("{} IN ({})", self.id_raw(Some(status)), words.join(", "))
+                format!(
+                    "{} IN ({})",
+                    self.comparable_id_sql(Some(status)),
+                    words.join(", ")
+                )
             }
-            Some(Source::One(status)) if !words.is_empty() => {
-                format!("{} IN ({})", quoted(status), words.join(", "))
+            Some(ColumnRoleSource::One(status)) if !words.is_empty() => {
+                format!("{} IN ({})", quote_identifier(status), words.join(", "))
             }
-            Some(Source::Sql(status)) if !words.is_empty() => {
+            Some(ColumnRoleSource::Sql(status)) if !words.is_empty() => {
                 format!("({status}) IN ({})", words.join(", "))
             }
             _ => "false".to_owned(),
         }
     }
 
-    /// An id in the form in which it is compared.
-    pub(super) fn id_raw(&self, source: Option<&Source>) -> String {
-        if source.is_some_and(|source| self.type_of(source) == sql::CITEXT) {
-            format!("lower({})", self.id_text(source))
+    /// Returns the SQL of an id in the form that is used in comparisons, which is lower case for `citext`.
+    pub(super) fn comparable_id_sql(&self, source: Option<&ColumnRoleSource>) -> String {
+        if source.is_some_and(|source| self.column_source_type(source) == sql::CITEXT) {
+            format!("lower({})", self.id_text_sql(source))
         } else {
-            self.id_value(source)
+            self.typed_id_sql(source)
         }
     }
 
-    /// An id in its own type where that can be compared, else as text.
-    pub(super) fn id_value(&self, source: Option<&Source>) -> String {
-        let own = source.filter(|source| sql::has_own_type(self.type_of(source)));
-        own.and_then(source_sql)
-            .unwrap_or_else(|| self.id_text(source))
+    /// Returns the SQL of an id in its column's own type if that type can be compared, and otherwise as text.
+    pub(super) fn typed_id_sql(&self, source: Option<&ColumnRoleSource>) -> String {
+        let own =
+            source.filter(|source| sql::is_comparable_id_type(self.column_source_type(source)));
+        own.and_then(column_or_expression_sql)
+            .unwrap_or_else(|| self.id_text_sql(source))
     }
 
     #[expect(
         clippy::unused_self,
         reason = "it is called beside the other forms of an id"
     )]
-    pub(super) fn id_text(&self, source: Option<&Source>) -> String {
-        source
-            .and_then(source_sql)
-            .map_or_else(|| text(source), |sql| format!("{sql}::text"))
+    pub(super) fn id_text_sql(&self, source: Option<&ColumnRoleSource>) -> String {
+        source.and_then(column_or_expression_sql).map_or_else(
+            || column_source_as_text_sql(source),
+            |sql| format!("{sql}::text"),
+        )
     }
 
-    /// An id that a row may lack. Some frameworks store an empty text for that.
-    pub(super) fn optional_id_text(&self, source: Option<&Source>) -> String {
+    /// Returns the SQL of an optional id as text. An empty text becomes NULL, because some frameworks store that for a
+    /// missing id.
+    pub(super) fn optional_id_text_sql(&self, source: Option<&ColumnRoleSource>) -> String {
         if source.is_none() {
-            text(None)
+            column_source_as_text_sql(None)
         } else {
-            format!("nullif({}, '')", self.id_text(source))
+            format!("nullif({}, '')", self.id_text_sql(source))
         }
     }
 
-    /// Several columns make one scope. Records without a scope all have the scope `key`.
-    pub(super) fn scope_text(&self, source: Option<&Source>) -> String {
+    /// Returns the SQL of the scope as text. Several columns are joined into one scope, and records without a scope all
+    /// have the scope `key`.
+    pub(super) fn scope_text_sql(&self, source: Option<&ColumnRoleSource>) -> String {
         match source {
-            Some(Source::Many(columns)) if !columns.is_empty() => {
+            Some(ColumnRoleSource::Many(columns)) if !columns.is_empty() => {
                 let columns: Vec<String> = columns
                     .iter()
                     .map(|column| format!("{}::text", column_sql(column)))
                     .collect();
                 format!("concat_ws('/', {})", columns.join(", "))
             }
-            Some(Source::Many(_)) | None => "'key'::text".to_owned(),
-            one => self.id_text(one),
+            Some(ColumnRoleSource::Many(_)) | None => "'key'::text".to_owned(),
+            one => self.id_text_sql(one),
         }
     }
 
-    pub(super) fn scope_raw(&self, source: Option<&Source>) -> String {
-        if source.and_then(source_sql).is_some() {
-            self.id_raw(source)
+    pub(super) fn comparable_scope_sql(&self, source: Option<&ColumnRoleSource>) -> String {
+        if source.and_then(column_or_expression_sql).is_some() {
+            self.comparable_id_sql(source)
         } else {
-            self.scope_text(source)
+            self.scope_text_sql(source)
         }
     }
 
-    fn number(&self, source: Option<&Source>) -> String {
-        match source.and_then(|source| Some((source_sql(source)?, self.type_of(source)))) {
+    fn integer_sql(&self, source: Option<&ColumnRoleSource>) -> String {
+        match source.and_then(|source| {
+            Some((
+                column_or_expression_sql(source)?,
+                self.column_source_type(source),
+            ))
+        }) {
             Some((sql, type_name)) if sql::is_integer(type_name) => sql,
-            Some((sql, _)) => sql::id_as("int8", &sql),
+            Some((sql, _)) => sql::cast_id_for_comparison("int8", &sql),
             None => "NULL::bigint".to_owned(),
         }
     }
 
-    /// A payment without a currency of its own has that of its order.
-    fn currency(&self) -> String {
-        let orders = self.schema.bound(Relation::Orders);
+    /// Returns the SQL of the currency. A payment without a currency of its own has that of its order.
+    fn currency_sql(&self) -> String {
+        let orders = self.schema.mapped_relation(Relation::Orders);
         if self.relation != Relation::Payments
-            || self.table.has("currency")
-            || !orders.table.has("currency")
+            || self.table.has_column_role("currency")
+            || !orders.table.has_column_role("currency")
         {
-            return text(self.source("currency"));
+            return column_source_as_text_sql(self.column_role_source("currency"));
         }
-        let order = orders.parameter(&self.id_raw(self.source("order_id")), "id");
+        let order = orders.cast_to_mapped_column_type(
+            &self.comparable_id_sql(self.column_role_source("order_id")),
+            "id",
+        );
         // The order's columns must not hide the payment's, which an expression may name without a table.
         format!(
             "(SELECT (SELECT linked.currency FROM {} linked WHERE linked.id_raw = own.order_id LIMIT 1) FROM (SELECT {order} AS order_id) own)",
-            entry_name(Relation::Orders)
+            cte_name(Relation::Orders)
         )
     }
 
-    fn amount_raw(&self) -> String {
-        let amount = self.source("amount").and_then(source_sql);
+    fn stored_amount_sql(&self) -> String {
+        let amount = self
+            .column_role_source("amount")
+            .and_then(column_or_expression_sql);
         amount.map_or_else(
             || "NULL::numeric".to_owned(),
             |amount| format!("{amount}::numeric"),
         )
     }
 
-    /// The amount in minor units.
-    fn amount(&self) -> String {
+    /// Returns the SQL of the amount in minor units.
+    fn amount_in_minor_units_sql(&self) -> String {
         let Some((source, amount)) = self
-            .source("amount")
-            .and_then(|source| Some((source, source_sql(source)?)))
+            .column_role_source("amount")
+            .and_then(|source| Some((source, column_or_expression_sql(source)?)))
         else {
             return "NULL::bigint".to_owned();
         };
-        if self.is_major() {
-            sql::whole_number(&format!(
+        if self.uses_major_units() {
+            sql::exact_bigint_sql(&format!(
                 "{amount}::numeric * {}",
-                sql::minor_units(&self.currency())
+                sql::minor_units_per_major_sql(&self.currency_sql())
             ))
-        } else if sql::is_integer(self.type_of(source)) {
+        } else if sql::is_integer(self.column_source_type(source)) {
             format!("{amount}::bigint")
         } else {
-            sql::whole_number(&format!("{amount}::numeric"))
+            sql::exact_bigint_sql(&format!("{amount}::numeric"))
         }
     }
 
     /// Whether the table keeps amounts in whole units.
-    pub(super) fn is_major(&self) -> bool {
-        let Some(amount) = self.source("amount") else {
+    pub(super) fn uses_major_units(&self) -> bool {
+        let Some(amount) = self.column_role_source("amount") else {
             return false;
         };
-        match self.table.column("amount_unit") {
+        match self.table.column_name_for_role("amount_unit") {
             Some(unit) => unit == "major",
-            None => !sql::is_integer(self.type_of(amount)),
+            None => !sql::is_integer(self.column_source_type(amount)),
         }
     }
 
-    /// The zone of timestamps without one, as a literal.
-    pub(super) fn zone(&self) -> String {
-        literal(self.table.column("time_zone").unwrap_or("UTC"))
+    /// Returns, as an SQL literal, the time zone of the timestamps that are stored without a zone.
+    pub(super) fn time_zone_literal(&self) -> String {
+        quote_literal(
+            self.table
+                .column_name_for_role("time_zone")
+                .unwrap_or("UTC"),
+        )
     }
 
-    /// A time in the column's own type, and as an instant.
-    pub(super) fn time(&self, source: Option<&Source>) -> (String, String) {
-        let Some((source, raw)) = source.and_then(|source| Some((source, source_sql(source)?)))
+    /// Returns two SQL expressions for a time: one in the column's own type, and one as an instant.
+    pub(super) fn raw_and_timestamptz_sql(
+        &self,
+        source: Option<&ColumnRoleSource>,
+    ) -> (String, String) {
+        let Some((source, raw)) =
+            source.and_then(|source| Some((source, column_or_expression_sql(source)?)))
         else {
-            return (NO_TIME.to_owned(), NO_TIME.to_owned());
+            return (NULL_TIMESTAMP_SQL.to_owned(), NULL_TIMESTAMP_SQL.to_owned());
         };
-        let instant = match self.type_of(source) {
-            "timestamp" => format!("({raw} AT TIME ZONE {})", self.zone()),
-            "date" => format!("({raw}::timestamp AT TIME ZONE {})", self.zone()),
+        let instant = match self.column_source_type(source) {
+            "timestamp" => format!("({raw} AT TIME ZONE {})", self.time_zone_literal()),
+            "date" => format!(
+                "({raw}::timestamp AT TIME ZONE {})",
+                self.time_zone_literal()
+            ),
             _ => raw.clone(),
         };
         (raw, instant)
     }
 
-    /// A value in the type of a role's `…_raw` column. An id that does not fit the type finds nothing.
-    pub(super) fn parameter(&self, value: &str, role: &str) -> String {
+    /// Returns SQL that casts a value to the type of a column role's `…_raw` column. An id that does not fit the type
+    /// matches no row.
+    pub(super) fn cast_to_mapped_column_type(&self, value: &str, role: &str) -> String {
         let linked_key;
-        let source = match (role, self.schema.link()) {
-            ("changed_at", _) => self.changed(),
-            (OWN_KEY, Link::Key { key, .. }) => {
+        let source = match (role, self.schema.payment_to_record_link()) {
+            ("changed_at", _) => self.last_change_time_source(),
+            (PAYMENT_IDEMPOTENCY_KEY_ROLE, PaymentToRecordLink::Key { key, .. }) => {
                 linked_key = key;
                 Some(&linked_key)
             }
-            _ => self.source(role),
+            _ => self.column_role_source(role),
         };
-        let type_name = source.map_or("", |source| self.type_of(source));
+        let type_name = source.map_or("", |source| self.column_source_type(source));
         if role == "at" || role.ends_with("_at") {
-            sql::time_as(type_name, &self.zone(), value)
+            sql::cast_time_to_type(type_name, &self.time_zone_literal(), value)
         } else {
-            sql::id_as(type_name, value)
+            sql::cast_id_for_comparison(type_name, value)
         }
     }
 
-    /// Whether the payment `p` was created or changed after `$1` and up to `$2`. Each column is compared alone, so that
-    /// its index is used.
-    pub(super) fn touched(&self) -> String {
+    /// Returns the SQL condition that the payment `p` was created or changed after `$1` and up to `$2`. Each column is
+    /// compared alone, so that its index is used.
+    pub(super) fn changed_in_window_condition(&self) -> String {
         let within = |role: &str| {
-            let since = self.parameter("$1", role);
-            let until = self.parameter("$2", role);
+            let since = self.cast_to_mapped_column_type("$1", role);
+            let until = self.cast_to_mapped_column_type("$2", role);
             format!("p.{role}_raw > {since} AND p.{role}_raw <= {until}")
         };
         let is_always_set = |column| self.schema.is_never_null(self.relation, column);
-        if !self.table.has("updated_at")
-            || self.table.column("updated_at").is_some_and(is_always_set)
+        if !self.table.has_column_role("updated_at")
+            || self
+                .table
+                .column_name_for_role("updated_at")
+                .is_some_and(is_always_set)
         {
             format!("({})", within("changed_at"))
         } else {
@@ -652,12 +762,17 @@ impl<'s> Bound<'s> {
     }
 }
 
-fn text(source: Option<&Source>) -> String {
+fn column_source_as_text_sql(source: Option<&ColumnRoleSource>) -> String {
     match source {
-        Some(Source::One(column)) => format!("{}::text", column_sql(column)),
-        Some(Source::Sql(sql)) => format!("nullif(({sql})::text, '')"),
-        Some(Source::Value(value)) => format!("{}::text", literal(value)),
-        Some(Source::Where(_) | Source::Many(_) | Source::Template(_) | Source::Parts(_))
+        Some(ColumnRoleSource::One(column)) => format!("{}::text", column_sql(column)),
+        Some(ColumnRoleSource::Sql(sql)) => format!("nullif(({sql})::text, '')"),
+        Some(ColumnRoleSource::Value(value)) => format!("{}::text", quote_literal(value)),
+        Some(
+            ColumnRoleSource::Where(_)
+            | ColumnRoleSource::Many(_)
+            | ColumnRoleSource::Template(_)
+            | ColumnRoleSource::Parts(_),
+        )
         | None => "NULL::text".to_owned(),
     }
 }

@@ -1,46 +1,47 @@
 //! The roles that the columns of each relation may fill. `docs/mapping.md` explains them.
 
-use super::Kind::{
+use super::ColumnRoleKind::{
     self, Amount, Duration, Filter, Id, Link, Number, Points, ProviderKey, Scope, Serial, Setting,
     State, Text, Time, Words, Zone,
 };
 use super::Relation;
 
-/// Name, kind, and whether it must be filled.
-type Role = (&'static str, Kind, bool);
-type Roles = &'static [Role];
+/// A column role's name, its kind, and whether the table mapping must set it.
+type ColumnRoleDefinition = (&'static str, ColumnRoleKind, bool);
+type ColumnRoleDefinitions = &'static [ColumnRoleDefinition];
 
 impl Relation {
-    pub fn roles(self) -> Roles {
+    pub fn column_roles(self) -> ColumnRoleDefinitions {
         match self {
-            Self::Payments => PAYMENTS,
-            Self::IdempotencyKeys => IDEMPOTENCY_KEYS,
-            Self::Orders => ORDERS,
-            Self::Attempts => ATTEMPTS,
-            Self::Transitions => TRANSITIONS,
-            Self::Refunds => REFUNDS,
-            Self::Outbox => OUTBOX,
-            Self::ApiRequests => API_REQUESTS,
-            Self::ProviderCalls => PROVIDER_CALLS,
-            Self::WebhookEvents => WEBHOOK_EVENTS,
-            Self::SagaSteps => SAGA_STEPS,
-            Self::SettlementLines => SETTLEMENT_LINES,
-            Self::ServiceEvents => SERVICE_EVENTS,
+            Self::Payments => PAYMENT_COLUMN_ROLES,
+            Self::IdempotencyKeys => IDEMPOTENCY_KEY_COLUMN_ROLES,
+            Self::Orders => ORDER_COLUMN_ROLES,
+            Self::Attempts => ATTEMPT_COLUMN_ROLES,
+            Self::Transitions => STATUS_TRANSITION_COLUMN_ROLES,
+            Self::Refunds => REFUND_COLUMN_ROLES,
+            Self::Outbox => OUTBOX_COLUMN_ROLES,
+            Self::ApiRequests => API_REQUEST_COLUMN_ROLES,
+            Self::ProviderCalls => PROVIDER_CALL_COLUMN_ROLES,
+            Self::WebhookEvents => WEBHOOK_EVENT_COLUMN_ROLES,
+            Self::SagaSteps => SAGA_STEP_COLUMN_ROLES,
+            Self::SettlementLines => SETTLEMENT_LINE_COLUMN_ROLES,
+            Self::ServiceEvents => SERVICE_EVENT_COLUMN_ROLES,
         }
     }
 }
 
-const AMOUNT_UNIT: Role = ("amount_unit", Setting(&["minor", "major"]), false);
-const TIME_ZONE: Role = ("time_zone", Zone, false);
-const ONLY: Role = ("only", Filter, false);
+const AMOUNT_UNIT_SETTING: ColumnRoleDefinition =
+    ("amount_unit", Setting(&["minor", "major"]), false);
+const TIME_ZONE_SETTING: ColumnRoleDefinition = ("time_zone", Zone, false);
+const ROW_FILTER_SETTING: ColumnRoleDefinition = ("only", Filter, false);
 
-const PAYMENTS: Roles = &[
+const PAYMENT_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, true),
     ("record", Link, false),
     ("order_id", Id, false),
     ("order_paid", Setting(&["once", "several"]), false),
     ("amount", Amount, false),
-    AMOUNT_UNIT,
+    AMOUNT_UNIT_SETTING,
     ("currency", Text, false),
     ("status", Text, false),
     ("created", State, false),
@@ -66,11 +67,11 @@ const PAYMENTS: Roles = &[
     ("card_last4", Text, false),
     ("created_at", Time, true),
     ("updated_at", Time, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const IDEMPOTENCY_KEYS: Roles = &[
+const IDEMPOTENCY_KEY_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, false),
     ("scope", Scope, false),
     ("key", Id, true),
@@ -96,17 +97,17 @@ const IDEMPOTENCY_KEYS: Roles = &[
     ("order_id", Id, false),
     ("payment_id", Id, false),
     ("amount", Amount, false),
-    AMOUNT_UNIT,
+    AMOUNT_UNIT_SETTING,
     ("currency", Text, false),
     ("expires_at", Time, false),
     ("kept_for", Duration, false),
     ("created_at", Time, true),
     ("updated_at", Time, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const ORDERS: Roles = &[
+const ORDER_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, true),
     ("code", Id, false),
     ("other_id", Id, false),
@@ -118,11 +119,11 @@ const ORDERS: Roles = &[
     ("cancelled", State, false),
     ("attempt", Number, false),
     ("created_at", Time, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const ATTEMPTS: Roles = &[
+const ATTEMPT_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, false),
     ("scope", Scope, false),
     ("key", Id, true),
@@ -131,11 +132,11 @@ const ATTEMPTS: Roles = &[
     ("lease_until", Time, false),
     ("started_at", Time, true),
     ("outcome", Text, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const TRANSITIONS: Roles = &[
+const STATUS_TRANSITION_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, false),
     ("payment_id", Id, true),
     ("from_status", Text, false),
@@ -143,24 +144,24 @@ const TRANSITIONS: Roles = &[
     ("at", Time, true),
     ("actor", Text, false),
     ("reason", Text, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const REFUNDS: Roles = &[
+const REFUND_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, true),
     ("payment_id", Id, true),
     ("amount", Amount, false),
-    AMOUNT_UNIT,
+    AMOUNT_UNIT_SETTING,
     ("currency", Text, false),
     ("status", Text, false),
     ("provider_ref", Id, false),
     ("created_at", Time, true),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const OUTBOX: Roles = &[
+const OUTBOX_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, true),
     ("payment_id", Id, false),
     ("type", Text, false),
@@ -168,11 +169,11 @@ const OUTBOX: Roles = &[
     ("created_at", Time, true),
     ("published_at", Time, false),
     ("unsent", State, true),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const API_REQUESTS: Roles = &[
+const API_REQUEST_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Serial, true),
     ("at", Time, true),
     ("status", Serial, true),
@@ -183,18 +184,18 @@ const API_REQUESTS: Roles = &[
     ("method", Text, false),
     ("order_id", Id, false),
     ("amount", Amount, false),
-    AMOUNT_UNIT,
+    AMOUNT_UNIT_SETTING,
     ("currency", Text, false),
     ("fingerprint", Text, false),
     ("answered_scope", Text, false),
     ("answered_payment", Text, false),
     ("pod", Text, false),
     ("duration_ms", Number, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const PROVIDER_CALLS: Roles = &[
+const PROVIDER_CALL_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, false),
     ("provider", Text, true),
     ("at", Time, true),
@@ -214,11 +215,11 @@ const PROVIDER_CALLS: Roles = &[
     ("timeout_ms", Number, false),
     ("http_status", Number, false),
     ("pod", Text, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const WEBHOOK_EVENTS: Roles = &[
+const WEBHOOK_EVENT_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, true),
     ("event_id", Id, true),
     ("provider", Text, false),
@@ -230,11 +231,11 @@ const WEBHOOK_EVENTS: Roles = &[
     ("applied_at", Time, true),
     ("captured_minor", Number, false),
     ("currency", Text, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const SAGA_STEPS: Roles = &[
+const SAGA_STEP_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("saga_id", Id, true),
     ("position", Number, true),
     ("step", Text, true),
@@ -244,32 +245,32 @@ const SAGA_STEPS: Roles = &[
     ("compensated", State, false),
     ("order_id", Id, false),
     ("updated_at", Time, true),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const SETTLEMENT_LINES: Roles = &[
+const SETTLEMENT_LINE_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, true),
     ("provider", Text, false),
     ("report", Text, false),
     ("provider_ref", Id, true),
     ("type", Text, true),
     ("amount", Amount, true),
-    AMOUNT_UNIT,
+    AMOUNT_UNIT_SETTING,
     ("currency", Text, true),
     ("at", Time, true),
     ("imported_at", Time, true),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];
 
-const SERVICE_EVENTS: Roles = &[
+const SERVICE_EVENT_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("id", Id, false),
     ("at", Time, true),
     ("kind", Text, true),
     ("what", Text, true),
     ("who", Text, false),
     ("next_at", Time, false),
-    TIME_ZONE,
-    ONLY,
+    TIME_ZONE_SETTING,
+    ROW_FILTER_SETTING,
 ];

@@ -3,16 +3,19 @@
 use std::collections::BTreeMap;
 
 use super::catalog::{self, Catalog, CatalogTable};
-use super::finish::{self, Expression, Finish, Step};
-use super::sql::quoted;
-use super::vet::{tables_read_by, vetted, with_tables_replaced};
-use super::{Kind, Mapping, Placed, Relation, Source, Table, WriteSupport, built_in};
+use super::finish::{self, DirectWriteAction, Expression, FinishConfig};
+use super::sql::quote_identifier;
+use super::vet::{referenced_table_names, replace_table_names, validate_mapping_sql};
+use super::{
+    ColumnRoleKind, ColumnRoleSource, ColumnSourceWithConfigLine, DatabaseTopology, Mapping,
+    Relation, RelationMapping, built_in,
+};
 use crate::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
-/// The roles of a record that belong to the payment where one row is both.
-const SHARED_ROLES: &[&str] = &[
+/// The column roles that move from the idempotency record to the payment when one row is both.
+const COLUMN_ROLES_MOVED_TO_PAYMENT: &[&str] = &[
     "lease_until",
     "locked_at",
     "lease",
@@ -21,24 +24,26 @@ const SHARED_ROLES: &[&str] = &[
     "provider_key",
 ];
 
-/// The role under which a payment row carries its own idempotency key.
-pub(super) const OWN_KEY: &str = "idempotency_key";
+/// The column role under which a payment row stores its own idempotency key.
+pub(super) const PAYMENT_IDEMPOTENCY_KEY_ROLE: &str = "idempotency_key";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Schema {
-    /// Its SQL has passed the gate, and a record that is the payment's own row has been merged into the payment.
+    /// The table mapping. Its SQL has been validated, and an idempotency record that is the payment's own row has been
+    /// merged into the payment.
     pub(crate) mapping: Mapping,
     pub(super) catalog: Catalog,
-    /// The types of what the catalogue cannot tell: expressions, and the columns of a SELECT. The key is the SQL.
+    /// The SQL types that PostgreSQL's catalogue does not have: those of expressions, and of the columns of a SELECT.
+    /// The key is the SQL text.
     pub(super) described: BTreeMap<(Relation, String), String>,
     /// The type of each expression of `[finish]` by its table, or the reason why the server rejects it.
     pub(super) expression_types: BTreeMap<(String, Expression), Result<String, String>>,
-    /// Why `[finish]` does not fit the tables. They can still be read.
+    /// The reason why the `[finish]` section does not fit the tables. The tables can still be read.
     finish_mistake: Option<String>,
     /// Whether SQL is generated for the installed functions, whose search path has only `pg_catalog`.
     pub(super) is_for_functions: bool,
-    pub(super) writes: WriteSupport,
-    /// The script of the indexes that a built-in mapping was measured with.
+    pub(super) writes: DatabaseTopology,
+    /// The SQL script that creates the indexes with which a built-in table mapping was measured.
     pub(super) shipped_indexes: Option<&'static str>,
 }
 
@@ -46,40 +51,44 @@ pub struct Schema {
 ///
 /// # Errors
 /// A table or column that is not there or does not fit, with the line of the configuration that names it. A mistake in `[finish]`
-/// is no error here: see [`Schema::finish_mistake`].
-pub async fn resolve(
+/// is no error here: see [`Schema::direct_write_config_error`].
+pub async fn resolve_schema(
     mapping: Option<&Mapping>,
-    writes: WriteSupport,
+    writes: DatabaseTopology,
     reading: &mut impl Database,
 ) -> Result<Schema, StoreError> {
     let mapping = match mapping {
         Some(mapping) => mapping,
-        None => match built_in::recognise(writes, reading).await? {
-            built_in::Recognised::Reference(schema) => return Ok(*schema),
-            built_in::Recognised::Records => built_in::records(),
+        None => match built_in::detect_built_in_mapping(writes, reading).await? {
+            built_in::DetectedMapping::Reference(schema) => return Ok(*schema),
+            built_in::DetectedMapping::Records => built_in::idempotency_only_mapping(),
         },
     };
-    let mut mapping = merged(vetted(mapping, reading).await?);
-    let mut names: Vec<String> = mapping.tables.values().flat_map(tables_read_by).collect();
-    names.extend(finish::other_tables(&mapping));
-    let mut catalog = catalog::read(names, writes, reading).await?;
-    qualify(&mut mapping, &mut catalog);
-    finish::add_step_columns(&mut mapping);
+    let mut mapping = merge_record_into_payment(validate_mapping_sql(mapping, reading).await?);
+    let mut names: Vec<String> = mapping
+        .tables
+        .values()
+        .flat_map(referenced_table_names)
+        .collect();
+    names.extend(finish::configured_insert_table_names(&mapping));
+    let mut catalog = catalog::read_catalog(names, writes, reading).await?;
+    qualify_table_names(&mut mapping, &mut catalog);
+    finish::add_instruction_columns_role(&mut mapping);
     let mut schema = Schema::new(mapping, catalog, writes);
     for (relation, table) in schema.mapping.tables.clone() {
         schema.check_table(relation, &table, reading).await?;
     }
-    finish::describe_expressions(&mut schema, reading).await?;
-    schema.finish_mistake = finish::check(&schema).err();
+    finish::fetch_expression_types(&mut schema, reading).await?;
+    schema.finish_mistake = finish::check_finish_config(&schema).err();
     Ok(schema)
 }
 
 /// Names the schema of every table in the mapping's own SQL, because the installed functions have a search path of their own.
-fn qualify(mapping: &mut Mapping, catalog: &mut Catalog) {
+fn qualify_table_names(mapping: &mut Mapping, catalog: &mut Catalog) {
     let mut qualified = |sql: &mut String| {
-        *sql = with_tables_replaced(sql, |name| {
+        *sql = replace_table_names(sql, |name| {
             let found = catalog.get(name)?.clone();
-            let whole = found.whole_name();
+            let whole = found.qualified_name();
             catalog.insert(whole.clone(), found);
             Some(whole)
         });
@@ -89,20 +98,20 @@ fn qualify(mapping: &mut Mapping, catalog: &mut Catalog) {
             qualified(&mut table.from);
         }
         for placed in table.roles.values_mut() {
-            if let Source::Where(sql) | Source::Sql(sql) = &mut placed.source {
+            if let ColumnRoleSource::Where(sql) | ColumnRoleSource::Sql(sql) = &mut placed.source {
                 qualified(sql);
             }
         }
     }
 }
 
-/// Moves the roles of a record that is the payment's own row to the payment. A linked payment gets its record's key
-/// template, so that it can be looked up after the record has expired.
-fn merged(mut mapping: Mapping) -> Mapping {
+/// Moves the column roles of an idempotency record that is the payment's own row to the payment. A linked payment gets
+/// its record's provider key template, so that the payment can be looked up after the record has expired.
+fn merge_record_into_payment(mut mapping: Mapping) -> Mapping {
     let Some(keys) = mapping.tables.get(&Relation::IdempotencyKeys).cloned() else {
         return mapping;
     };
-    let is_same_row = mapping.key_is_on_payment();
+    let is_same_row = mapping.payments_hold_idempotency_key();
     if is_same_row {
         mapping.tables.remove(&Relation::IdempotencyKeys);
     }
@@ -110,11 +119,13 @@ fn merged(mut mapping: Mapping) -> Mapping {
         return mapping;
     };
     for (role, placed) in keys.roles {
-        let is_template = matches!(placed.source, Source::Template(_));
+        let is_template = matches!(placed.source, ColumnRoleSource::Template(_));
         if is_same_row && role == "key" {
-            payments.roles.insert(OWN_KEY.to_owned(), placed);
-        } else if (is_same_row && SHARED_ROLES.contains(&role.as_str()))
-            || (is_template && payments.has("record"))
+            payments
+                .roles
+                .insert(PAYMENT_IDEMPOTENCY_KEY_ROLE.to_owned(), placed);
+        } else if (is_same_row && COLUMN_ROLES_MOVED_TO_PAYMENT.contains(&role.as_str()))
+            || (is_template && payments.has_column_role("record"))
         {
             payments.roles.entry(role).or_insert(placed);
         }
@@ -123,7 +134,7 @@ fn merged(mut mapping: Mapping) -> Mapping {
 }
 
 impl Schema {
-    pub(super) fn new(mapping: Mapping, catalog: Catalog, writes: WriteSupport) -> Self {
+    pub(super) fn new(mapping: Mapping, catalog: Catalog, writes: DatabaseTopology) -> Self {
         Self {
             mapping,
             catalog,
@@ -136,35 +147,37 @@ impl Schema {
         }
     }
 
-    /// The mapping, whose SQL has passed the gate.
+    /// Returns the table mapping, whose SQL has been validated.
     pub fn mapping(&self) -> &Mapping {
         &self.mapping
     }
 
-    pub(super) fn table(&self, relation: Relation) -> Option<&Table> {
+    pub(super) fn table(&self, relation: Relation) -> Option<&RelationMapping> {
         self.mapping.tables.get(&relation)
     }
 
-    /// What the catalogue says about a relation that is a table or a view.
-    pub(super) fn found(&self, relation: Relation) -> Option<&CatalogTable> {
+    /// Returns PostgreSQL's catalogue entry for a relation that is mapped to a table or a view.
+    pub(super) fn catalog_table(&self, relation: Relation) -> Option<&CatalogTable> {
         self.catalog.get(&self.table(relation)?.from)
     }
 
     /// The first mistake in `[finish]`, with its line and what to write. Nothing is installed or resumed while there is one.
-    pub fn finish_mistake(&self) -> Option<&str> {
+    pub fn direct_write_config_error(&self) -> Option<&str> {
         self.finish_mistake.as_deref()
     }
 
     /// The quoted name of a relation's table with its schema; empty for a SELECT.
-    pub fn whole_name(&self, relation: Relation) -> String {
-        self.found(relation)
-            .map(CatalogTable::whole_name)
+    pub fn qualified_table_name(&self, relation: Relation) -> String {
+        self.catalog_table(relation)
+            .map(CatalogTable::qualified_name)
             .unwrap_or_default()
     }
 
     /// The type of a column of a relation's table; empty if there is none.
     pub(super) fn column_type(&self, relation: Relation, column: &str) -> &str {
-        let found = self.found(relation).and_then(|table| table.column(column));
+        let found = self
+            .catalog_table(relation)
+            .and_then(|table| table.column(column));
         found.map_or("", |column| &column.type_name)
     }
 
@@ -175,14 +188,18 @@ impl Schema {
     }
 
     /// Whether the database is the coordinator of a Citus cluster.
-    pub fn is_distributed(&self) -> bool {
-        self.writes == WriteSupport::Distributed
+    pub fn is_citus_coordinator(&self) -> bool {
+        self.writes == DatabaseTopology::Distributed
     }
 
-    /// Why `[finish]` is not carried out on this server, though the mapping may have it.
-    pub(super) fn writes_off(&self) -> Option<&'static str> {
-        let is_remote = |relation| self.found(relation).is_some_and(|table| table.is_remote);
-        if self.is_distributed() {
+    /// Returns the reason why the writes of `[finish]` are turned off on this database server, even if the table
+    /// mapping configures them.
+    pub(super) fn direct_writes_disabled_reason(&self) -> Option<&'static str> {
+        let is_remote = |relation| {
+            self.catalog_table(relation)
+                .is_some_and(|table| table.is_remote)
+        };
+        if self.is_citus_coordinator() {
             Some(
                 "Direct writes are off on Citus, because a change to your tables on a worker \
                  node and its audit log entry would not commit together. Operators' decisions \
@@ -199,18 +216,23 @@ impl Schema {
         }
     }
 
-    /// The steps that the installed function does not write, each with the reason or the section that turns it on.
-    pub fn steps_off(&self) -> Vec<(String, String)> {
+    /// Returns the `[finish]` steps that the installed function does not write, each with the reason or the
+    /// configuration section that turns it on.
+    pub fn disabled_direct_write_actions(&self) -> Vec<(String, String)> {
         // Nobody is advised to write the rows of an application that has a step of its own.
-        let off = [Step::Adopt, Step::Fail, Step::Hold]
-            .into_iter()
-            .filter(|_| finish::application(&self.mapping).is_none())
-            .filter(|step| finish::statements(self, *step).is_empty());
+        let off = [
+            DirectWriteAction::Adopt,
+            DirectWriteAction::Fail,
+            DirectWriteAction::Hold,
+        ]
+        .into_iter()
+        .filter(|_| finish::application_mark_paid_config(&self.mapping).is_none())
+        .filter(|step| finish::direct_write_statements(self, *step).is_empty());
         let described = off.map(|step| {
             let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.as_str());
-            let why = match self.writes_off() {
+            let why = match self.direct_writes_disabled_reason() {
                 Some(why) => why.to_owned(),
-                None if step == Step::Hold => {
+                None if step == DirectWriteAction::Hold => {
                     format!(
                         "a hold blocks only operators and recoverers, not your service's \
                      workers, until you add {section}"
@@ -226,16 +248,16 @@ impl Schema {
         described.collect()
     }
 
-    /// `[finish]`, where this server can carry it out.
-    pub(super) fn finish(&self) -> Option<&Finish> {
+    /// Returns the `[finish]` configuration, if there is one and this server can carry it out.
+    pub(super) fn active_direct_write_config(&self) -> Option<&FinishConfig> {
         self.mapping
             .finish
             .as_ref()
-            .filter(|_| self.writes_off().is_none())
+            .filter(|_| self.direct_writes_disabled_reason().is_none())
     }
 
     /// An error about a line of the configuration.
-    pub(super) fn wrong(&self, line: usize, what: &str) -> StoreError {
+    pub(super) fn config_line_error(&self, line: usize, what: &str) -> StoreError {
         StoreError::CannotAnswer {
             why: format!("{}:{line}: {what}", self.mapping.file),
         }
@@ -244,27 +266,27 @@ impl Schema {
     async fn check_table(
         &mut self,
         relation: Relation,
-        table: &Table,
+        table: &RelationMapping,
         reading: &mut impl Database,
     ) -> Result<(), StoreError> {
         let wrong = |schema: &Self, line, what: String| {
-            schema.wrong(
+            schema.config_line_error(
                 line,
                 &format!("{what}. Correct the mapping, or run: unstuck init"),
             )
         };
         let from = &table.from;
-        if !table.is_select() && self.found(relation).is_none() {
+        if !table.is_select() && self.catalog_table(relation).is_none() {
             return Err(wrong(
                 self,
                 table.line,
                 format!("table {from} does not exist, or this database user may not see it"),
             ));
         }
-        let section = self.mapping.section(relation);
+        let section = self.mapping.config_section_name(relation);
         let mut unknown = Vec::new();
-        for (role, placed, sql) in expressions(relation, table) {
-            let columns = self.found(relation).map(|found| {
+        for (role, placed, sql) in mapped_sql_expressions(relation, table) {
+            let columns = self.catalog_table(relation).map(|found| {
                 (
                     found,
                     found
@@ -276,7 +298,10 @@ impl Schema {
             match columns {
                 Some((_, true)) => {}
                 Some((found, false))
-                    if !matches!(placed.source, Source::Where(_) | Source::Sql(_)) =>
+                    if !matches!(
+                        placed.source,
+                        ColumnRoleSource::Where(_) | ColumnRoleSource::Sql(_)
+                    ) =>
                 {
                     let what = format!(
                         "{role} in {section} is not valid for {from}: {sql}. Its columns are \
@@ -290,7 +315,10 @@ impl Schema {
         }
         if !unknown.is_empty() {
             let all: Vec<&str> = unknown.iter().map(|(_, _, sql)| sql.as_str()).collect();
-            match self.describe(table, table.line, &all, reading).await {
+            match self
+                .query_expression_types(table, table.line, &all, reading)
+                .await
+            {
                 Ok(types) => {
                     let typed = unknown
                         .into_iter()
@@ -299,7 +327,10 @@ impl Schema {
                     self.described.extend(typed);
                 }
                 Err(why @ StoreError::Database { .. }) => {
-                    if let Err(why) = self.describe(table, table.line, &["true"], reading).await {
+                    if let Err(why) = self
+                        .query_expression_types(table, table.line, &["true"], reading)
+                        .await
+                    {
                         return Err(wrong(
                             self,
                             table.line,
@@ -307,8 +338,11 @@ impl Schema {
                         ));
                     }
                     for (role, line, sql) in &unknown {
-                        if let Err(refused) = self.describe(table, *line, &[sql], reading).await {
-                            let has = self.found(relation).map(|found| {
+                        if let Err(refused) = self
+                            .query_expression_types(table, *line, &[sql], reading)
+                            .await
+                        {
+                            let has = self.catalog_table(relation).map(|found| {
                                 format!(". The table's columns are {}", found.column_names())
                             });
                             let what = format!(
@@ -324,16 +358,16 @@ impl Schema {
                 Err(why) => return Err(why),
             }
         }
-        match self.wrong_type(relation, table) {
+        match self.find_column_type_error(relation, table) {
             Some((line, what)) => Err(wrong(self, line, what)),
             None => Ok(()),
         }
     }
 
     /// Asks the server for the types of expressions over a table. The statement is only prepared.
-    async fn describe(
+    async fn query_expression_types(
         &self,
-        table: &Table,
+        table: &RelationMapping,
         line: usize,
         expressions: &[&str],
         reading: &mut impl Database,
@@ -345,22 +379,28 @@ impl Schema {
         let select = format!(
             "SELECT {} FROM {}",
             named.collect::<Vec<_>>().join(", "),
-            self.named_t(table)
+            self.aliased_table_sql(table)
         );
-        let probe = Checked::written(&format!("{}:{line}", self.mapping.file), select, "");
+        let probe =
+            Checked::from_generated_sql(&format!("{}:{line}", self.mapping.file), select, "");
         Ok(reading.describe(&probe).await?.into_values().collect())
     }
 
-    /// The first role whose type cannot be used: its line, and what to write.
-    fn wrong_type(&self, relation: Relation, table: &Table) -> Option<(usize, String)> {
-        relation.roles().iter().find_map(|(role, kind, _)| {
-            let (needed, fitting, conversion): (_, &[&str], _) = if *kind == Kind::Time {
+    /// Finds the first mapped column whose SQL type does not suit its role. Returns its line in the configuration, and
+    /// what to write instead.
+    fn find_column_type_error(
+        &self,
+        relation: Relation,
+        table: &RelationMapping,
+    ) -> Option<(usize, String)> {
+        relation.column_roles().iter().find_map(|(role, kind, _)| {
+            let (needed, fitting, conversion): (_, &[&str], _) = if *kind == ColumnRoleKind::Time {
                 (
                     "a time",
                     &["timestamptz", "timestamp", "date"],
                     "to_timestamp(…)",
                 )
-            } else if *kind == Kind::Serial {
+            } else if *kind == ColumnRoleKind::Serial {
                 (
                     "a number",
                     &["int2", "int4", "int8", "numeric"],
@@ -370,11 +410,11 @@ impl Schema {
                 return None;
             };
             let placed = table.roles.get(*role)?;
-            let found = self.type_of(relation, &placed.source);
+            let found = self.column_source_type(relation, &placed.source);
             if fitting.contains(&found) {
                 return None;
             }
-            let name = table.column(role).unwrap_or("the expression");
+            let name = table.column_name_for_role(role).unwrap_or("the expression");
             let what = format!(
                 "{role} must be {needed}, but {name} of {} has type {found}",
                 table.from
@@ -386,75 +426,82 @@ impl Schema {
         })
     }
 
-    /// The type of a column or an expression of a relation; empty for anything else.
-    pub(super) fn type_of(&self, relation: Relation, source: &Source) -> &str {
-        if let (Source::One(column), Some(found)) = (source, self.found(relation)) {
+    /// Returns the SQL type of a mapped column or expression, or an empty string for any other source.
+    pub(super) fn column_source_type(&self, relation: Relation, source: &ColumnRoleSource) -> &str {
+        if let (ColumnRoleSource::One(column), Some(found)) = (source, self.catalog_table(relation))
+        {
             return found.column(column).map_or("", |column| &column.type_name);
         }
-        let described = source_sql(source).and_then(|sql| self.described.get(&(relation, sql)));
+        let described =
+            column_or_expression_sql(source).and_then(|sql| self.described.get(&(relation, sql)));
         described.map_or("", String::as_str)
     }
 
-    /// What stands after FROM. The table is always called `t`.
-    pub(super) fn named_t(&self, table: &Table) -> String {
+    /// Returns the SQL that follows FROM for a mapped table. Its alias is always `t`.
+    pub(super) fn aliased_table_sql(&self, table: &RelationMapping) -> String {
         match self.catalog.get(&table.from) {
-            Some(found) => format!("{} AS t", found.whole_name()),
+            Some(found) => format!("{} AS t", found.qualified_name()),
             None => format!("({}) AS t", table.from.trim()),
         }
     }
 
     /// Whether the catalogue promises that a column is never NULL.
     pub(super) fn is_never_null(&self, relation: Relation, column: &str) -> bool {
-        self.found(relation)
+        self.catalog_table(relation)
             .and_then(|found| found.column(column))
             .is_some_and(|column| !column.is_nullable)
     }
 }
 
 pub(super) fn column_sql(column: &str) -> String {
-    format!("t.{}", quoted(column))
+    format!("t.{}", quote_identifier(column))
 }
 
-/// The SQL of a column or an expression, in its own type.
-pub(super) fn source_sql(source: &Source) -> Option<String> {
+/// Returns the SQL of a mapped column or expression, without a cast.
+pub(super) fn column_or_expression_sql(source: &ColumnRoleSource) -> Option<String> {
     match source {
-        Source::One(column) => Some(column_sql(column)),
-        Source::Sql(sql) => Some(format!("({sql})")),
-        Source::Many(_)
-        | Source::Value(_)
-        | Source::Where(_)
-        | Source::Template(_)
-        | Source::Parts(_) => None,
+        ColumnRoleSource::One(column) => Some(column_sql(column)),
+        ColumnRoleSource::Sql(sql) => Some(format!("({sql})")),
+        ColumnRoleSource::Many(_)
+        | ColumnRoleSource::Value(_)
+        | ColumnRoleSource::Where(_)
+        | ColumnRoleSource::Template(_)
+        | ColumnRoleSource::Parts(_) => None,
     }
 }
 
-/// Every column, expression and condition that the roles of a table name.
-fn expressions(relation: Relation, table: &Table) -> Vec<(&str, &Placed, String)> {
+/// Returns every column, expression and condition that the mapping of a table refers to.
+fn mapped_sql_expressions(
+    relation: Relation,
+    table: &RelationMapping,
+) -> Vec<(&str, &ColumnSourceWithConfigLine, String)> {
     let mut all = Vec::new();
     for (role, placed) in &table.roles {
         let kind = relation
-            .roles()
+            .column_roles()
             .iter()
             .find(|(name, _, _)| name == role)
-            .map_or(Kind::Id, |(_, kind, _)| *kind);
+            .map_or(ColumnRoleKind::Id, |(_, kind, _)| *kind);
         let sql: Vec<String> = match (&placed.source, kind) {
-            (Source::Where(condition), _) => vec![format!("({condition}) IS TRUE")],
+            (ColumnRoleSource::Where(condition), _) => vec![format!("({condition}) IS TRUE")],
             (
                 _,
-                Kind::State
-                | Kind::Words
-                | Kind::Setting(_)
-                | Kind::Zone
-                | Kind::Duration
-                | Kind::Points,
+                ColumnRoleKind::State
+                | ColumnRoleKind::Words
+                | ColumnRoleKind::Setting(_)
+                | ColumnRoleKind::Zone
+                | ColumnRoleKind::Duration
+                | ColumnRoleKind::Points,
             ) => Vec::new(),
-            (Source::Many(columns), _) => columns.iter().map(|column| column_sql(column)).collect(),
-            (Source::Parts(parts), _) => parts
+            (ColumnRoleSource::Many(columns), _) => {
+                columns.iter().map(|column| column_sql(column)).collect()
+            }
+            (ColumnRoleSource::Parts(parts), _) => parts
                 .values()
                 .flatten()
                 .map(|column| column_sql(column))
                 .collect(),
-            (other, _) => source_sql(other).into_iter().collect(),
+            (other, _) => column_or_expression_sql(other).into_iter().collect(),
         };
         all.extend(sql.into_iter().map(|sql| (role.as_str(), placed, sql)));
     }

@@ -4,11 +4,11 @@ use std::sync::LazyLock;
 
 use payments::money::Currency;
 
-pub(super) fn quoted(name: &str) -> String {
+pub(super) fn quote_identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-pub(super) fn literal(text: &str) -> String {
+pub(super) fn quote_literal(text: &str) -> String {
     let doubled = text.replace('\'', "''");
     // A backslash means the same whatever the server's settings are only in this notation.
     if text.contains('\\') {
@@ -19,7 +19,7 @@ pub(super) fn literal(text: &str) -> String {
 }
 
 /// Whether ids of this type are compared as they are. Others, such as an enum, become text.
-pub(super) fn has_own_type(type_name: &str) -> bool {
+pub(super) fn is_comparable_id_type(type_name: &str) -> bool {
     is_text(type_name) || is_integer(type_name) || ["uuid", "numeric"].contains(&type_name)
 }
 
@@ -31,13 +31,13 @@ pub(super) fn is_integer(type_name: &str) -> bool {
     ["int2", "int4", "int8"].contains(&type_name)
 }
 
-/// The type whose values are equal whatever their letter case. Its operators are not on the installed functions' search path, so
-/// such ids are compared in lower case.
+/// The name of PostgreSQL's case-insensitive text type. Its operators are not on the installed functions' search path,
+/// so such ids are compared in lower case.
 pub(super) const CITEXT: &str = "citext";
 
 /// The families of types between which a value needs a conversion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum TypeClass {
+pub(super) enum SqlTypeFamily {
     Text,
     Integer,
     /// A number that may have a fraction.
@@ -49,8 +49,8 @@ pub(super) enum TypeClass {
     Other,
 }
 
-impl TypeClass {
-    pub(super) fn of(type_name: &str) -> Self {
+impl SqlTypeFamily {
+    pub(super) fn from_type_name(type_name: &str) -> Self {
         match type_name {
             text if is_text(text) || text == CITEXT => Self::Text,
             integer if is_integer(integer) => Self::Integer,
@@ -64,17 +64,18 @@ impl TypeClass {
     }
 }
 
-/// An id in the form in which it is compared with a column of this type.
-pub(super) fn id_as(type_name: &str, value: &str) -> String {
+/// Returns the SQL of an id in the form in which it is compared with a column of this type.
+pub(super) fn cast_id_for_comparison(type_name: &str, value: &str) -> String {
     if type_name == CITEXT {
         format!("lower({value}::text)")
     } else {
-        id_value(type_name, value)
+        cast_id_to_type(type_name, value)
     }
 }
 
-/// An id as a column's type, so that the column's index is used. A text that does not fit the type becomes NULL.
-pub(super) fn id_value(type_name: &str, value: &str) -> String {
+/// Returns SQL that casts an id to a column's type, so that the column's index is used. A text that does not fit the
+/// type becomes NULL.
+pub(super) fn cast_id_to_type(type_name: &str, value: &str) -> String {
     let when = |fits: &str, cast: &str| {
         format!("CASE WHEN {value}::text ~ '{fits}' THEN {value}::text::{cast} END")
     };
@@ -90,8 +91,8 @@ pub(super) fn id_value(type_name: &str, value: &str) -> String {
     }
 }
 
-/// An instant as a column's type. `zone` is a literal.
-pub(super) fn time_as(type_name: &str, zone: &str, value: &str) -> String {
+/// Returns SQL that converts an instant to a column's type. `zone` is an SQL literal.
+pub(super) fn cast_time_to_type(type_name: &str, zone: &str, value: &str) -> String {
     match type_name {
         "timestamp" => format!("({value}::timestamptz AT TIME ZONE {zone})"),
         "date" => format!("({value}::timestamptz AT TIME ZONE {zone})::date"),
@@ -99,12 +100,13 @@ pub(super) fn time_as(type_name: &str, zone: &str, value: &str) -> String {
     }
 }
 
-/// How many minor units a whole one of `currency` has; NULL for a code that ISO 4217 does not list.
-pub(super) fn minor_units(currency: &str) -> String {
-    static BY_EXPONENT: LazyLock<Vec<(u32, String)>> = LazyLock::new(|| {
+/// Returns SQL for the number of minor units in one whole unit of `currency`. It is NULL for a code that ISO 4217 does
+/// not list.
+pub(super) fn minor_units_per_major_sql(currency: &str) -> String {
+    static CURRENCIES_BY_EXPONENT: LazyLock<Vec<(u32, String)>> = LazyLock::new(|| {
         let with = |exponent: u32| {
-            let currencies =
-                Currency::all().filter(|currency| currency.exponent() == Some(exponent));
+            let currencies = Currency::all_iso_currencies()
+                .filter(|currency| currency.exponent() == Some(exponent));
             currencies
                 .map(|currency| currency.code().to_owned())
                 .collect::<Vec<_>>()
@@ -115,7 +117,7 @@ pub(super) fn minor_units(currency: &str) -> String {
             .map(|exponent| (exponent, with(exponent)))
             .collect()
     });
-    let cases = BY_EXPONENT.iter().map(|(exponent, codes)| {
+    let cases = CURRENCIES_BY_EXPONENT.iter().map(|(exponent, codes)| {
         let units = 10_u64.pow(*exponent);
         format!("WHEN upper({currency}) = ANY ('{{{codes}}}') THEN {units}")
     });
@@ -123,7 +125,7 @@ pub(super) fn minor_units(currency: &str) -> String {
 }
 
 /// A numeric value as `bigint`; NULL when it has a fraction or is too large, because then the amount is not known.
-pub(super) fn whole_number(value: &str) -> String {
+pub(super) fn exact_bigint_sql(value: &str) -> String {
     format!(
         "(SELECT n.value::bigint FROM (SELECT {value} AS value) n WHERE n.value = round(n.value) AND abs(n.value) < 9e18)"
     )
@@ -135,7 +137,7 @@ mod tests {
 
     #[test]
     fn each_currency_has_the_minor_units_of_iso_4217() {
-        let cases = minor_units("c");
+        let cases = minor_units_per_major_sql("c");
         for (code, units) in [
             ("JPY", 1),
             ("EUR", 100),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-/// A statement that is built in, or written over a mapping whose own texts passed the gate.
+/// A statement that is built in, or generated from a mapping whose own SQL has passed validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
     file: String,
@@ -12,24 +12,24 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// Creates a statement that was generated around `own`. Parameters are counted in `own` only,
-    /// because user-supplied text may contain a `$1` that is not a parameter.
-    pub(super) fn written(file: &str, sql: String, own: &str) -> Self {
+    /// Creates a statement from generated SQL, of which `own` is the program's own part. Parameters are counted in
+    /// `own` only, because user-supplied text may contain a `$1` that is not a parameter.
+    pub(super) fn from_generated_sql(file: &str, sql: String, own: &str) -> Self {
         let parameters = (1..=9)
             .rev()
             .find(|number| own.contains(&format!("${number}")))
             .unwrap_or(0);
         Self {
             file: file.to_owned(),
-            is_batchable: batchable(&sql).is_some(),
+            is_batchable: batchable_sql(&sql).is_some(),
             sql: sql.into(),
             parameters,
         }
     }
 
     /// A statement that is a literal in the program.
-    pub fn literal(file: &str, sql: &'static str) -> Self {
-        Self::written(file, sql.to_owned(), sql)
+    pub fn from_static_sql(file: &str, sql: &'static str) -> Self {
+        Self::from_generated_sql(file, sql.to_owned(), sql)
     }
 
     /// A query with which `init` samples rows. It is built from names that the server quoted, and
@@ -37,14 +37,14 @@ impl Checked {
     ///
     /// `clippy.toml` forbids this function, and its one caller is exempt.
     pub fn sampling(file: &str, sql: String, parameters: usize) -> Self {
-        Self::written(file, sql, &format!("${parameters}"))
+        Self::from_generated_sql(file, sql, &format!("${parameters}"))
     }
 
-    /// Another text that takes the same parameters.
-    pub(super) fn replaced(&self, file: &str, sql: &str) -> Self {
+    /// Returns a statement with another file and SQL text that takes the same parameters as this one.
+    pub(super) fn with_replaced_sql(&self, file: &str, sql: &str) -> Self {
         Self {
             file: file.to_owned(),
-            is_batchable: batchable(sql).is_some(),
+            is_batchable: batchable_sql(sql).is_some(),
             sql: sql.into(),
             parameters: self.parameters,
         }
@@ -52,14 +52,14 @@ impl Checked {
 
     /// Returns a statement that only plans this one, and reads no rows.
     #[must_use]
-    pub fn explained(&self) -> Self {
+    pub fn to_explain_statement(&self) -> Self {
         Self {
             sql: ["EXPLAIN ", &self.sql].concat().into(),
             ..self.clone()
         }
     }
 
-    /// The file it came from, as messages name it.
+    /// Returns the file that the statement came from, as messages name it.
     pub fn file(&self) -> &str {
         &self.file
     }
@@ -69,17 +69,17 @@ impl Checked {
         &self.sql
     }
 
-    /// The same text, without copying it.
+    /// Returns the statement's SQL as a shared string, without copying it.
     pub fn shared_sql(&self) -> Arc<str> {
         Arc::clone(&self.sql)
     }
 
-    /// Whether it may share a message with other statements.
+    /// Whether the statement may be sent in one message with other statements.
     pub fn is_batchable(&self) -> bool {
         self.is_batchable
     }
 
-    pub fn parameters(&self) -> u16 {
+    pub fn parameter_count(&self) -> u16 {
         self.parameters
     }
 }
@@ -88,7 +88,7 @@ impl Checked {
 ///
 /// A query with a semicolon is sent alone, with the protocol that refuses a second statement. The
 /// only semicolons of a batch are therefore our separators, whatever a mapping contains.
-pub fn batchable(sql: &str) -> Option<String> {
+pub fn batchable_sql(sql: &str) -> Option<String> {
     let mut text = String::with_capacity(sql.len());
     let mut is_quoted = false;
     for line in sql.split_inclusive('\n') {
@@ -108,10 +108,10 @@ mod tests {
 
     #[test]
     fn only_a_query_without_a_semicolon_joins_a_batch() {
-        let kept = batchable("-- a; b's\nSELECT '\n-- text'\n");
+        let kept = batchable_sql("-- a; b's\nSELECT '\n-- text'\n");
         assert_eq!(kept.as_deref(), Some("SELECT '\n-- text'\n"));
         for alone in ["SELECT ';'", "SELECT 1; COMMIT", "SET LOCAL jit = off"] {
-            assert_eq!(batchable(alone), None, "{alone}");
+            assert_eq!(batchable_sql(alone), None, "{alone}");
         }
     }
 }

@@ -4,30 +4,30 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strum::VariantArray as _;
 
-use super::finish::{self, LateWorker, Step};
-use super::link::Link;
-use super::relation::entry_name;
-use super::schema::OWN_KEY;
+use super::finish::{self, DirectWriteAction, LateWorkerBehaviour};
+use super::link::PaymentToRecordLink;
+use super::relation::cte_name;
+use super::schema::PAYMENT_IDEMPOTENCY_KEY_ROLE;
 use super::sql::CITEXT;
-use super::{Relation, Schema, Source, Table, UNFINISHED};
+use super::{ColumnRoleSource, Relation, RelationMapping, Schema, UNFINISHED_PAYMENT_STATES};
 use crate::library;
-use crate::profile::Installed;
+use crate::profile::SchemaInstallLevel;
 use crate::statement::Checked;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
-/// Fills in the files below `queries/` for one schema.
+/// Renders the SQL templates below `queries/` for one database's mapped tables.
 #[derive(Debug)]
-pub(crate) struct Templates<'s> {
+pub(crate) struct QueryTemplates<'s> {
     schema: &'s Schema,
-    installed: Installed,
+    installed: SchemaInstallLevel,
     columns: BTreeMap<Relation, Vec<(String, String)>>,
 }
 
-impl<'s> Templates<'s> {
-    pub(crate) fn new(schema: &'s Schema, installed: Installed) -> Self {
+impl<'s> QueryTemplates<'s> {
+    pub(crate) fn new(schema: &'s Schema, installed: SchemaInstallLevel) -> Self {
         let columns = Relation::VARIANTS
             .iter()
-            .map(|relation| (*relation, schema.bound(*relation).columns()));
+            .map(|relation| (*relation, schema.mapped_relation(*relation).columns()));
         Self {
             schema,
             installed,
@@ -35,27 +35,30 @@ impl<'s> Templates<'s> {
         }
     }
 
-    /// Returns the statement of a file, or what the mapping lacks for it.
-    pub(crate) fn fill(&self, file: &str) -> Result<Checked, String> {
-        let text = library::with_parts(file).ok_or_else(|| format!("{file} is missing"))?;
+    /// Returns the SQL statement that a query file renders to, or what the table mapping lacks for it.
+    pub(crate) fn render_file(&self, file: &str) -> Result<Checked, String> {
+        let text =
+            library::sql_file_with_includes(file).ok_or_else(|| format!("{file} is missing"))?;
         let header = |name: &str| text.lines().find_map(|line| line.strip_prefix(name));
         if let Some(roles) = header("-- roles: ") {
-            roles.split(", ").try_for_each(|role| self.has(role))?;
+            roles
+                .split(", ")
+                .try_for_each(|role| self.check_template_condition(role))?;
         }
         let is_single = header("-- reads: ") == Some("single");
-        let mut kept = kept_lines(&text, |condition| {
+        let mut kept = apply_conditional_blocks(&text, |condition| {
             if condition == "single" {
                 is_single
             } else {
-                self.has(condition).is_ok()
+                self.check_template_condition(condition).is_ok()
             }
         });
-        kept = without_unfetched(&kept);
+        kept = replace_undefined_cte_names(&kept);
         for relation in Relation::VARIANTS {
             for keyword in ["FROM", "JOIN"] {
                 kept = kept.replace(
                     &format!("{keyword} {} ", relation.as_str()),
-                    &format!("{keyword} {} ", entry_name(*relation)),
+                    &format!("{keyword} {} ", cte_name(*relation)),
                 );
             }
         }
@@ -64,47 +67,51 @@ impl<'s> Templates<'s> {
         for after in places {
             let known = after
                 .split_once('}')
-                .and_then(|(place, rest)| Some(self.expression(place)? + rest));
+                .and_then(|(place, rest)| Some(self.expand_placeholder(place)? + rest));
             own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
         }
         // The parameters are counted in the template, because a placeholder may leave one out.
-        Ok(Checked::written(
+        Ok(Checked::from_generated_sql(
             file,
-            with_entries(&self.entries(&own), own.trim_end()),
+            prepend_ctes(&self.relation_ctes(&own), own.trim_end()),
             &(kept + &own),
         ))
     }
 
     /// Checks a condition such as `payments.order_id`, `outbox` or `not installed`. The error names what to map.
-    pub(crate) fn has(&self, wanted: &str) -> Result<(), String> {
+    pub(crate) fn check_template_condition(&self, wanted: &str) -> Result<(), String> {
         if let Some((one, other)) = wanted.split_once(" or ") {
-            return self.has(one).or_else(|why| self.has(other).or(Err(why)));
+            return self
+                .check_template_condition(one)
+                .or_else(|why| self.check_template_condition(other).or(Err(why)));
         }
         if let Some(unwanted) = wanted.strip_prefix("not ") {
-            return self.has(unwanted).map_or(Ok(()), |()| {
-                Err(format!("it does not apply to tables with {unwanted}"))
-            });
+            return self
+                .check_template_condition(unwanted)
+                .map_or(Ok(()), |()| {
+                    Err(format!("it does not apply to tables with {unwanted}"))
+                });
         }
         let level = match wanted {
-            "installed" => Installed::Log,
-            "reports" => Installed::Reports,
-            "current" => Installed::Current,
-            _ => return self.schema.has(wanted),
+            "installed" => SchemaInstallLevel::Log,
+            "reports" => SchemaInstallLevel::Reports,
+            "current" => SchemaInstallLevel::Current,
+            _ => return self.schema.require_mapped(wanted),
         };
         if self.installed >= level {
             Ok(())
         } else {
-            Err(self.installed.lack().to_owned())
+            Err(self.installed.unavailable_message().to_owned())
         }
     }
 
     /// The WITH entries for the relations that a query names, each with only the columns that are mentioned.
-    fn entries(&self, query: &str) -> Vec<String> {
-        let mut mentioned: BTreeSet<&str> = words(query).collect();
+    fn relation_ctes(&self, query: &str) -> Vec<String> {
+        let mut mentioned: BTreeSet<&str> = split_sql_words(query).collect();
         let mut entries = Vec::new();
         // A relation may refer to those before it.
         for (relation, columns) in self.columns.iter().rev() {
-            let name = entry_name(*relation);
+            let name = cte_name(*relation);
             let stamped = format!("{name}_stamped");
             let is_read = mentioned.contains(name.as_str());
             let is_read_stamped = mentioned.contains(stamped.as_str());
@@ -115,7 +122,7 @@ impl<'s> Templates<'s> {
                 .iter()
                 .filter(|(column, _)| mentioned.contains(column.as_str()))
                 .collect();
-            let bound = self.schema.bound(*relation);
+            let bound = self.schema.mapped_relation(*relation);
             let entry = |name: &str, version: Option<&str>| {
                 let list: Vec<String> = used
                     .iter()
@@ -127,35 +134,37 @@ impl<'s> Templates<'s> {
                 format!(
                     "{name} AS NOT MATERIALIZED (SELECT {} {})",
                     list.join(", "),
-                    bound.rows()
+                    bound.filtered_from_clause_sql()
                 )
             };
             entries.extend(is_read.then(|| entry(&name, None)));
-            entries.extend(is_read_stamped.then(|| entry(&stamped, bound.stamp())));
+            entries.extend(is_read_stamped.then(|| entry(&stamped, bound.xmin_version_sql())));
             mentioned.extend(
                 used.into_iter()
                     .filter(|(_, sql)| sql.contains(" linked "))
-                    .flat_map(|(_, sql)| words(sql)),
+                    .flat_map(|(_, sql)| split_sql_words(sql)),
             );
         }
         entries.reverse();
         entries
     }
 
-    /// What stands for a placeholder; `None` for braces that belong to the SQL.
-    fn expression(&self, place: &str) -> Option<String> {
+    /// Returns the SQL that replaces a placeholder, or `None` if the braces belong to the SQL itself.
+    fn expand_placeholder(&self, place: &str) -> Option<String> {
         if place == "live in staging" {
-            return Some((!self.schema.staging_charges().is_test()).to_string());
+            return Some(
+                (!self.schema.charge_modes_allowed_in_staging().is_test_only()).to_string(),
+            );
         }
         if place == "worker life" {
-            return Some(self.schema.worker_life().to_string());
+            return Some(self.schema.worker_seconds_after_lease_end().to_string());
         }
         if let Some(condition) = place.strip_prefix("has ") {
-            return Some(self.has(condition).is_ok().to_string());
+            return Some(self.check_template_condition(condition).is_ok().to_string());
         }
         if let Some(report) = place.strip_suffix(" counts") {
             // Older schemas cannot withdraw a report.
-            return Some(if self.has("current").is_ok() {
+            return Some(if self.check_template_condition("current").is_ok() {
                 format!("{report}.withdrawal IS NULL")
             } else {
                 "true".to_owned()
@@ -167,46 +176,55 @@ impl<'s> Templates<'s> {
                 "CASE WHEN lower({one}) <> lower({other}) THEN false ELSE true END"
             ));
         }
-        self.membership(place).or_else(|| self.conversion(place))
+        self.expand_belongs_to_placeholder(place)
+            .or_else(|| self.expand_cast_placeholder(place))
     }
 
-    /// `{payments p of SCOPE, KEY}` and `{payments p is SCOPE, KEY}`.
-    fn membership(&self, place: &str) -> Option<String> {
+    /// Expands the placeholders `{payments p of SCOPE, KEY}` and `{payments p is SCOPE, KEY}` to the condition that a
+    /// row belongs to that record or operation.
+    fn expand_belongs_to_placeholder(&self, place: &str) -> Option<String> {
         let mut words = place.splitn(4, ' ');
         let relation: Relation = words.next()?.parse().ok()?;
         let alias = words.next()?;
         let verb = words.next()?;
         let (scope, key) = words.next()?.split_once(", ")?;
         match verb {
-            "of" => Some(self.schema.belongs_to_record(relation, alias, scope, key)),
-            "is" => Some(self.schema.belongs_to_operation(alias, scope, key)),
+            "of" => Some(
+                self.schema
+                    .belongs_to_record_sql(relation, alias, scope, key),
+            ),
+            "is" => Some(self.schema.belongs_to_operation_sql(alias, scope, key)),
             _ => None,
         }
     }
 
-    /// `{VALUE as payments.id}`, `{SECONDS seconds before payments.created_at}` and `{$1 touched payments.changed_at}`.
-    fn conversion(&self, place: &str) -> Option<String> {
+    /// Expands the placeholders that convert a value to a column's type: `{VALUE as payments.id}`,
+    /// `{SECONDS seconds before payments.created_at}` and `{$1 touched payments.changed_at}`.
+    fn expand_cast_placeholder(&self, place: &str) -> Option<String> {
         let (how, role) = place.rsplit_once(' ')?;
         let (relation, role) = role.split_once('.')?;
-        let bound = self.schema.bound(relation.parse().ok()?);
+        let bound = self.schema.mapped_relation(relation.parse().ok()?);
         if let Some(value) = how.strip_suffix(" as") {
-            return Some(bound.parameter(value, role));
+            return Some(bound.cast_to_mapped_column_type(value, role));
         }
         if let Some(seconds) = how.strip_suffix(" seconds before") {
-            return Some(bound.parameter(
+            return Some(bound.cast_to_mapped_column_type(
                 &format!("(now() - interval '1 second' * {seconds}::bigint)"),
                 role,
             ));
         }
-        (how == "$1 touched").then(|| bound.touched())
+        (how == "$1 touched").then(|| bound.changed_in_window_condition())
     }
 }
 
 impl Schema {
-    /// Checks that a relation, a role or a property such as `payments.unfinished` is mapped. The error names what to add.
-    pub(super) fn has(&self, wanted: &str) -> Result<(), String> {
+    /// Checks that the table mapping has a relation, a column role or a property such as `payments.unfinished`. The
+    /// error names what to add.
+    pub(super) fn require_mapped(&self, wanted: &str) -> Result<(), String> {
         match wanted {
-            "payments.once" if self.mapping.order_paid() == OrderPaid::Several => {
+            "payments.once"
+                if self.mapping.payments_per_order() == PaymentsAllowedPerOrder::Several =>
+            {
                 return Err(
                     "the mapping allows an order to be paid several times (order_paid = \
                      \"several\")"
@@ -214,9 +232,9 @@ impl Schema {
                 );
             }
             "payments.once" => return Ok(()),
-            "distributed" if self.is_distributed() => return Ok(()),
+            "distributed" if self.is_citus_coordinator() => return Ok(()),
             "distributed" => return Err("this server is not Citus".to_owned()),
-            "payments.last" if self.writes_payment_last() => return Ok(()),
+            "payments.last" if self.writes_payment_row_last() => return Ok(()),
             "payments.last" => {
                 return Err(
                     "your service writes the payment row before it calls the provider".to_owned(),
@@ -228,10 +246,10 @@ impl Schema {
         let relation: Relation = name
             .parse()
             .map_err(|_| format!("there is no relation {name}"))?;
-        let section = self.mapping.section(relation);
+        let section = self.mapping.config_section_name(relation);
         let has_own_key = self
             .table(Relation::Payments)
-            .is_some_and(|payments| payments.has(OWN_KEY));
+            .is_some_and(|payments| payments.has_column_role(PAYMENT_IDEMPOTENCY_KEY_ROLE));
         let Some(table) = self.table(relation) else {
             if relation == Relation::IdempotencyKeys && has_own_key {
                 return Err(
@@ -247,49 +265,64 @@ impl Schema {
         };
         let (is_mapped, to_add) = match (relation, role) {
             (_, "") => return Ok(()),
-            (_, "unfinished") => (table.has_unfinished_state(), UNFINISHED.join(", ")),
+            (_, "unfinished") => (
+                table.maps_unfinished_payment_state(),
+                UNFINISHED_PAYMENT_STATES.join(", "),
+            ),
             (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
-            (Relation::Orders, "written") => (self.updates(relation), "[finish]".to_owned()),
+            (Relation::Orders, "written") => {
+                (self.updates_relation(relation), "[finish]".to_owned())
+            }
             (Relation::Orders, "finished_here") => (
-                [Step::Adopt, Step::Fail]
+                [DirectWriteAction::Adopt, DirectWriteAction::Fail]
                     .iter()
-                    .any(|step| !finish::statements(self, *step).is_empty()),
+                    .any(|step| !finish::direct_write_statements(self, *step).is_empty()),
                 "[finish]".to_owned(),
             ),
             (Relation::Orders, "served") => (
-                table.has("paid")
-                    && self.has("payments.once").is_ok()
+                table.has_column_role("paid")
+                    && self.require_mapped("payments.once").is_ok()
                     && self
-                        .has("payments.order_id")
-                        .or_else(|_| self.has("idempotency_keys.order_id"))
+                        .require_mapped("payments.order_id")
+                        .or_else(|_| self.require_mapped("idempotency_keys.order_id"))
                         .is_ok(),
                 "paid".to_owned(),
             ),
             (Relation::Orders, "paid_by_status") => (
-                !matches!(table.source("paid"), Some(Source::Where(_))),
+                !matches!(
+                    table.column_role_source("paid"),
+                    Some(ColumnRoleSource::Where(_))
+                ),
                 "paid".to_owned(),
             ),
             (_, "caseless_order") => (
-                table
-                    .source("order_id")
-                    .is_some_and(|id| self.bound(relation).type_of(id) == CITEXT),
+                table.column_role_source("order_id").is_some_and(|id| {
+                    self.mapped_relation(relation).column_source_type(id) == CITEXT
+                }),
                 "order_id".to_owned(),
             ),
             (Relation::Payments, "record_key") => (
-                matches!(self.link(), Link::Key { .. }),
+                matches!(
+                    self.payment_to_record_link(),
+                    PaymentToRecordLink::Key { .. }
+                ),
                 "record = { key = … }".to_owned(),
             ),
             (Relation::Payments, "keyed") => (
-                table.has("order_id") && (table.has("record") || has_own_key),
+                table.has_column_role("order_id")
+                    && (table.has_column_role("record") || has_own_key),
                 "order_id and record".to_owned(),
             ),
             (Relation::Payments, "currency") => (
-                table.has(role) || self.has("orders.currency").is_ok(),
+                table.has_column_role(role) || self.require_mapped("orders.currency").is_ok(),
                 role.to_owned(),
             ),
-            (Relation::Payments, _) => (table.has(role), role.to_owned()),
-            (_, "record") => (self.names_record(relation), "scope and key".to_owned()),
-            _ => (table.has(role), role.to_owned()),
+            (Relation::Payments, _) => (table.has_column_role(role), role.to_owned()),
+            (_, "record") => (
+                self.can_join_to_idempotency_record(relation),
+                "scope and key".to_owned(),
+            ),
+            _ => (table.has_column_role(role), role.to_owned()),
         };
         if is_mapped {
             Ok(())
@@ -298,43 +331,48 @@ impl Schema {
         }
     }
 
-    /// Whether a record without a payment row is normal: the service writes the row when it finishes, or keeps none.
-    pub(super) fn writes_payment_last(&self) -> bool {
+    /// Returns true if an idempotency record without a payment row is normal, because the service writes that row at
+    /// the end of the operation or keeps none.
+    pub(super) fn writes_payment_row_last(&self) -> bool {
         !self
             .table(Relation::Payments)
-            .is_some_and(Table::has_unfinished_state)
-            || finish::inserts_payment_by_name(&self.mapping)
+            .is_some_and(RelationMapping::maps_unfinished_payment_state)
+            || finish::declares_payment_insert(&self.mapping)
     }
 
-    pub(super) fn staging_charges(&self) -> payments::terms::StagingCharges {
+    pub(super) fn charge_modes_allowed_in_staging(
+        &self,
+    ) -> payments::terms::ChargeModesAllowedInStaging {
         let finish = self.mapping.finish.as_ref();
         finish
             .map(|finish| finish.staging_charges)
             .unwrap_or_default()
     }
 
-    /// How many seconds after its lease a worker may still write without noticing a resume.
-    pub(super) fn worker_life(&self) -> u64 {
+    /// Returns for how many seconds after its lease has ended a service worker may still write without noticing that
+    /// the payment was resumed.
+    pub(super) fn worker_seconds_after_lease_end(&self) -> u64 {
         match self
             .mapping
             .finish
             .as_ref()
             .map(|finish| finish.late_worker)
         {
-            Some(LateWorker::LivesFor(life)) => life.0,
-            Some(LateWorker::Guarded) | None => 0,
+            Some(LateWorkerBehaviour::LivesFor(life)) => life.0,
+            Some(LateWorkerBehaviour::Guarded) | None => 0,
         }
     }
 }
 
-fn words(sql: &str) -> impl Iterator<Item = &str> {
+fn split_sql_words(sql: &str) -> impl Iterator<Item = &str> {
     sql.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
 }
 
-/// A name such as `near_payments` or `near_payments_by_ref` stands for the relation itself, unless the query defines it.
-fn without_unfetched(query: &str) -> String {
+/// Replaces a name such as `near_payments` or `near_payments_by_ref` with the relation itself, unless the query defines
+/// that name.
+fn replace_undefined_cte_names(query: &str) -> String {
     let mut plain = query.to_owned();
-    for name in words(query) {
+    for name in split_sql_words(query) {
         let Some(rest) = name.strip_prefix("near_") else {
             continue;
         };
@@ -348,8 +386,8 @@ fn without_unfetched(query: &str) -> String {
     plain
 }
 
-/// The statement with more entries at the head of its WITH list.
-fn with_entries(entries: &[String], sql: &str) -> String {
+/// Returns the SQL statement with these common table expressions added at the start of its WITH list.
+fn prepend_ctes(entries: &[String], sql: &str) -> String {
     match (entries.join(",\n"), sql.strip_prefix("WITH")) {
         (none, _) if none.is_empty() => sql.to_owned(),
         (entries, Some(rest)) => format!("WITH {entries},\n{}", rest.trim_start()),
@@ -357,8 +395,9 @@ fn with_entries(entries: &[String], sql: &str) -> String {
     }
 }
 
-/// The text without comments, and with those sides of `-- if`, `-- else` and `-- end` that hold.
-fn kept_lines(text: &str, holds: impl Fn(&str) -> bool) -> String {
+/// Returns the text without comments, and keeps only those branches of `-- if`, `-- else` and `-- end` whose conditions
+/// hold.
+fn apply_conditional_blocks(text: &str, holds: impl Fn(&str) -> bool) -> String {
     let mut open = Vec::<bool>::new();
     let mut kept = String::with_capacity(text.len());
     for line in text.lines() {

@@ -5,13 +5,14 @@ use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
-use super::{Mapping, SAME_ROW, Source, Table};
+use super::{ColumnRoleSource, Mapping, PAYMENTS_TABLE_MARKER, RelationMapping};
 use crate::database::Database;
-use crate::gate::{self, Call, Form, Place};
+use crate::gate::{self, SqlFunctionCall, SqlPosition, SqlTextKind};
 use monitor::store_error::StoreError;
 
-/// The first of the functions `$2`, in the schemas `$1` or on the search path, that the server calls volatile.
-const VOLATILE: &str = "SELECT c.nth - 1 AS nth \
+/// The query that finds the first volatile function among the names in `$2`, looked up in the schemas `$1` or on the
+/// search path.
+const FIRST_VOLATILE_FUNCTION_SQL: &str = "SELECT c.nth - 1 AS nth \
     FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS c (schema, name, nth) \
     WHERE EXISTS (SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
         WHERE f.proname = c.name AND f.provolatile = 'v' \
@@ -22,38 +23,48 @@ const VOLATILE: &str = "SELECT c.nth - 1 AS nth \
 ///
 /// # Errors
 /// One is refused: with the line of the configuration, the place in the text, and what to write instead.
-pub(super) async fn vetted(
+pub(super) async fn validate_mapping_sql(
     mapping: &Mapping,
     reading: &mut impl Database,
 ) -> Result<Mapping, StoreError> {
     let mut vetted = mapping.clone();
-    let mut calls: Vec<(Call, String)> = Vec::new();
+    let mut calls: Vec<(SqlFunctionCall, String)> = Vec::new();
     for (relation, table) in &mut vetted.tables {
         let form = if table.is_select() {
-            Form::Select
+            SqlTextKind::Select
         } else {
-            Form::Table
+            SqlTextKind::Table
         };
-        let from = (table.from != SAME_ROW).then_some((form, "from", table.line, &mut table.from));
+        let from = (table.from != PAYMENTS_TABLE_MARKER).then_some((
+            form,
+            "from",
+            table.line,
+            &mut table.from,
+        ));
         let conditions =
             table
                 .roles
                 .iter_mut()
                 .filter_map(|(role, placed)| match &mut placed.source {
-                    Source::Where(condition) | Source::Sql(condition) => {
-                        Some((Form::Condition, role.as_str(), placed.line, condition))
+                    ColumnRoleSource::Where(condition) | ColumnRoleSource::Sql(condition) => {
+                        Some((
+                            SqlTextKind::Condition,
+                            role.as_str(),
+                            placed.line,
+                            condition,
+                        ))
                     }
-                    Source::One(_)
-                    | Source::Many(_)
-                    | Source::Value(_)
-                    | Source::Template(_)
-                    | Source::Parts(_) => None,
+                    ColumnRoleSource::One(_)
+                    | ColumnRoleSource::Many(_)
+                    | ColumnRoleSource::Value(_)
+                    | ColumnRoleSource::Template(_)
+                    | ColumnRoleSource::Parts(_) => None,
                 });
         for (form, role, line, text) in from.into_iter().chain(conditions) {
             let section = format!("[schemas.{}.tables.{}]", mapping.name, relation.as_str());
             let place = format!("{}:{line}: {role} in {section}", mapping.file);
-            let passed = gate::read(form, text)
-                .map_err(|refused| wrong(&place, refused.at, &refused.why))?;
+            let passed = gate::validate_sql(form, text)
+                .map_err(|refused| mapping_sql_error(&place, refused.at, &refused.why))?;
             *text = passed.text;
             calls.extend(passed.calls.into_iter().map(|call| (call, place.clone())));
         }
@@ -61,20 +72,21 @@ pub(super) async fn vetted(
     for (line, name) in mapping
         .finish
         .iter()
-        .flat_map(super::finish::Finish::inserted_tables)
+        .flat_map(super::finish::FinishConfig::insert_target_tables)
     {
         let place = format!(
             "{}:{line}: insert in [schemas.{}.finish]",
             mapping.file, mapping.name
         );
-        gate::read(Form::Table, name).map_err(|refused| wrong(&place, refused.at, &refused.why))?;
+        gate::validate_sql(SqlTextKind::Table, name)
+            .map_err(|refused| mapping_sql_error(&place, refused.at, &refused.why))?;
     }
-    no_volatile(&calls, reading).await?;
+    reject_volatile_calls(&calls, reading).await?;
     Ok(vetted)
 }
 
-async fn no_volatile(
-    calls: &[(Call, String)],
+async fn reject_volatile_calls(
+    calls: &[(SqlFunctionCall, String)],
     reading: &mut impl Database,
 ) -> Result<(), StoreError> {
     if calls.is_empty() {
@@ -86,7 +98,7 @@ async fn no_volatile(
         .collect();
     let names = calls.iter().map(|(call, _)| call.name.clone()).collect();
     let nth: Option<usize> = reading
-        .fetch_positions(VOLATILE, &[schemas, names])
+        .fetch_positions(FIRST_VOLATILE_FUNCTION_SQL, &[schemas, names])
         .await?
         .pop();
     let Some((call, place)) = nth.and_then(|nth| calls.get(nth)) else {
@@ -97,10 +109,10 @@ async fn no_volatile(
          now()",
         call.name
     );
-    Err(wrong(place, call.at, &why))
+    Err(mapping_sql_error(place, call.at, &why))
 }
 
-fn wrong(place: &str, at: Place, why: &str) -> StoreError {
+fn mapping_sql_error(place: &str, at: SqlPosition, why: &str) -> StoreError {
     StoreError::CannotAnswer {
         why: format!(
             "{place}, at line {}, column {} of its SQL: {why}",
@@ -109,8 +121,8 @@ fn wrong(place: &str, at: Place, why: &str) -> StoreError {
     }
 }
 
-/// Whether SQL that passed the gate has this name outside its string literals.
-pub(super) fn names_column(sql: &str, column: &str) -> bool {
+/// Returns true if validated SQL contains this column name outside its string literals.
+pub(super) fn sql_mentions_column(sql: &str, column: &str) -> bool {
     let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).tokenize();
     tokens.unwrap_or_default().iter().any(|token| {
         matches!(token, Token::Word(word)
@@ -118,8 +130,9 @@ pub(super) fn names_column(sql: &str, column: &str) -> bool {
     })
 }
 
-/// The names that may be tables in a relation's `from` and in its expressions. The catalogue says which of them are.
-pub(super) fn tables_read_by(table: &Table) -> Vec<String> {
+/// Returns the names that may be tables in a relation's `from` setting and in its SQL expressions. PostgreSQL's
+/// catalogue says which of them are.
+pub(super) fn referenced_table_names(table: &RelationMapping) -> Vec<String> {
     let mut names = Vec::new();
     if !table.is_select() {
         names.push(table.from.clone());
@@ -128,15 +141,15 @@ pub(super) fn tables_read_by(table: &Table) -> Vec<String> {
         .roles
         .values()
         .filter_map(|placed| match &placed.source {
-            Source::Where(sql) | Source::Sql(sql) => Some(sql),
-            Source::One(_)
-            | Source::Many(_)
-            | Source::Value(_)
-            | Source::Template(_)
-            | Source::Parts(_) => None,
+            ColumnRoleSource::Where(sql) | ColumnRoleSource::Sql(sql) => Some(sql),
+            ColumnRoleSource::One(_)
+            | ColumnRoleSource::Many(_)
+            | ColumnRoleSource::Value(_)
+            | ColumnRoleSource::Template(_)
+            | ColumnRoleSource::Parts(_) => None,
         });
     for sql in expressions.chain(table.is_select().then_some(&table.from)) {
-        with_tables_replaced(sql, |name| {
+        replace_table_names(sql, |name| {
             names.push(name.to_owned());
             None
         });
@@ -144,8 +157,8 @@ pub(super) fn tables_read_by(table: &Table) -> Vec<String> {
     names
 }
 
-/// SQL that passed the gate, with each name in a FROM clause replaced by what `replace` returns for it.
-pub(super) fn with_tables_replaced(
+/// Returns validated SQL with each table name in a FROM clause replaced by what `replace` returns for it.
+pub(super) fn replace_table_names(
     sql: &str,
     mut replace: impl FnMut(&str) -> Option<String>,
 ) -> String {
@@ -178,14 +191,14 @@ pub(super) fn with_tables_replaced(
                 written = replace(&written).unwrap_or(written);
                 expected = false;
             } else if word.keyword == Keyword::SELECT {
-                set_last(&mut has_select, true);
-                set_last(&mut in_from, false);
+                set_last_flag(&mut has_select, true);
+                set_last_flag(&mut in_from, false);
                 expected = false;
             } else if word.keyword == Keyword::JOIN
                 // FROM also stands in extract(… FROM …) and in IS DISTINCT FROM.
                 || (word.keyword == Keyword::FROM && has_select.last() == Some(&true) && previous != Keyword::DISTINCT)
             {
-                set_last(&mut in_from, true);
+                set_last_flag(&mut in_from, true);
                 expected = true;
             } else if [
                 Keyword::WHERE,
@@ -195,7 +208,7 @@ pub(super) fn with_tables_replaced(
             ]
             .contains(&word.keyword)
             {
-                set_last(&mut in_from, false);
+                set_last_flag(&mut in_from, false);
             }
             previous = word.keyword;
         } else if token == Token::LParen {
@@ -212,7 +225,7 @@ pub(super) fn with_tables_replaced(
     text
 }
 
-fn set_last(flags: &mut [bool], value: bool) {
+fn set_last_flag(flags: &mut [bool], value: bool) {
     if let Some(last) = flags.last_mut() {
         *last = value;
     }
@@ -227,7 +240,7 @@ mod tests {
         let sql = "SELECT p.id, orders, extract(epoch FROM at), a IS DISTINCT FROM b FROM shop.payments p, (refunds r JOIN \"Orders\" o ON f(a, b)) \
             WHERE x IN (SELECT y, z FROM events) ORDER BY a, b";
         let mut names = Vec::new();
-        let replaced = with_tables_replaced(sql, |name| {
+        let replaced = replace_table_names(sql, |name| {
             names.push(name.to_owned());
             (name == "events").then(|| "public.events".to_owned())
         });

@@ -3,22 +3,23 @@
 use serde::Deserialize;
 
 use super::database::Database;
-use super::readiness::{Problem, Severity};
-use super::relation::Bound;
-use super::sql::literal;
+use super::readiness::{MappingProblem, MappingProblemSeverity};
+use super::relation::MappedRelation;
+use super::sql::quote_literal;
 use super::statement::Checked;
-use super::{Kind, Relation, Schema};
+use super::{ColumnRoleKind, Relation, Schema};
 use monitor::store_error::StoreError;
 use payments::time::Instant;
 
-/// A row counts as dated in the future from this many seconds on. Every zone differs from its neighbours by more.
-const AHEAD: i64 = 600;
+/// A row counts as dated in the future once it is this many seconds ahead of the clock. Neighbouring time zones always
+/// differ by more.
+const FUTURE_TIMESTAMP_TOLERANCE_SECONDS: i64 = 600;
 
 /// An expression for the zone in which a session of the service starts. `table` is an expression for one of its tables.
 ///
 /// Our own sessions ask for UTC when they connect, which hides the server's `timezone`. The settings of the database and of the roles
 /// that write the table are in the catalogue. For the whole server `log_timezone` stands in, which `initdb` sets to the same zone.
-fn of_server(table: &str) -> String {
+fn session_time_zone_sql(table: &str) -> String {
     format!(
         "coalesce((SELECT substr(c.setting, strpos(c.setting, '=') + 1) \
          FROM pg_catalog.pg_db_role_setting s CROSS JOIN LATERAL unnest(s.setconfig) AS c (setting) \
@@ -31,35 +32,42 @@ fn of_server(table: &str) -> String {
     )
 }
 
-fn server_zone(schema: &Schema) -> String {
+fn server_time_zone_sql(schema: &Schema) -> String {
     let mut main = [Relation::Payments, Relation::IdempotencyKeys].into_iter();
-    let table = main.find_map(|relation| schema.found(relation));
-    of_server(&table.map_or_else(|| "NULL".to_owned(), |table| literal(&table.whole_name())))
+    let table = main.find_map(|relation| schema.catalog_table(relation));
+    session_time_zone_sql(&table.map_or_else(
+        || "NULL".to_owned(),
+        |table| quote_literal(&table.qualified_name()),
+    ))
 }
 
 /// An expression for the zone in which the team's triggers and defaults run.
 ///
 /// That is the mapping's. If it has no timestamp without a zone and names none, it is the server's.
-pub(crate) fn of_team(schema: &Schema) -> String {
-    let main =
-        [Relation::Payments, Relation::IdempotencyKeys].map(|relation| schema.bound(relation));
+pub(crate) fn application_time_zone_sql(schema: &Schema) -> String {
+    let main = [Relation::Payments, Relation::IdempotencyKeys]
+        .map(|relation| schema.mapped_relation(relation));
     let others = schema
         .mapping
         .tables
         .keys()
-        .map(|relation| schema.bound(*relation));
+        .map(|relation| schema.mapped_relation(*relation));
     let declared = main
         .into_iter()
         .chain(others)
-        .find(|bound| bound.table.has("time_zone"));
-    match declared.or_else(|| main.into_iter().find(Bound::has_local_times)) {
-        Some(bound) => bound.zone(),
-        None => server_zone(schema),
+        .find(|bound| bound.table.has_column_role("time_zone"));
+    match declared.or_else(|| {
+        main.into_iter()
+            .find(MappedRelation::has_timestamps_without_zone)
+    }) {
+        Some(bound) => bound.time_zone_literal(),
+        None => server_time_zone_sql(schema),
     }
 }
 
-/// Returns the name of the team's zone, and the seconds by which it was ahead of UTC at a time.
-pub async fn of_shop(
+/// Returns the name of the time zone that the team's application uses, and the seconds by which that zone was ahead of
+/// UTC at the given time.
+pub async fn fetch_application_time_zone(
     schema: &Schema,
     at: Instant,
     reading: &mut impl Database,
@@ -67,43 +75,50 @@ pub async fn of_shop(
     let select = format!(
         "SELECT jsonb_build_array(z.name, extract(epoch FROM (z.at AT TIME ZONE z.name) - (z.at AT TIME ZONE 'UTC'))::bigint) AS zone \
          FROM (SELECT {}::text AS name, to_timestamp({}) AS at) z",
-        of_team(schema),
+        application_time_zone_sql(schema),
         at.timestamp()
     );
-    let checked = Checked::written("the shop's time zone", select, "");
+    let checked = Checked::from_generated_sql("the shop's time zone", select, "");
     let document = reading.fetch_generated(&checked).await?;
     serde_json::from_value(document).map_err(|error| StoreError::CannotAnswer {
         why: format!("the shop's time zone could not be read: {error}"),
     })
 }
 
-/// An expression for the zone of the timestamps in a table that `[finish]` writes.
-pub(crate) fn of_table(schema: &Schema, from: &str) -> String {
+/// Returns an SQL expression for the time zone of the timestamps in a table that `[finish]` writes.
+pub(crate) fn table_time_zone_sql(schema: &Schema, from: &str) -> String {
     let mapped = schema
         .mapping
         .tables
         .keys()
-        .map(|relation| schema.bound(*relation));
+        .map(|relation| schema.mapped_relation(*relation));
     let mut own = mapped.filter(|bound| bound.table.from == from);
-    own.find(|bound| bound.table.has("time_zone") || bound.has_local_times())
-        .map_or_else(|| of_team(schema), |bound| bound.zone())
+    own.find(|bound| {
+        bound.table.has_column_role("time_zone") || bound.has_timestamps_without_zone()
+    })
+    .map_or_else(
+        || application_time_zone_sql(schema),
+        |bound| bound.time_zone_literal(),
+    )
 }
 
-impl Bound<'_> {
-    fn is_local_time(&self, role: &str) -> bool {
-        self.source(role)
-            .is_some_and(|source| self.type_of(source) == "timestamp")
+impl MappedRelation<'_> {
+    fn is_timestamp_without_zone(&self, role: &str) -> bool {
+        self.column_role_source(role)
+            .is_some_and(|source| self.column_source_type(source) == "timestamp")
     }
 
-    fn has_local_times(&self) -> bool {
-        let mut roles = self.relation.roles().iter();
-        roles.any(|(role, kind, _)| *kind == Kind::Time && self.is_local_time(role))
+    fn has_timestamps_without_zone(&self) -> bool {
+        let mut roles = self.relation.column_roles().iter();
+        roles.any(|(role, kind, _)| {
+            *kind == ColumnRoleKind::Time && self.is_timestamp_without_zone(role)
+        })
     }
 }
 
 /// What the server says about one table's timestamps. All numbers are seconds.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub struct ZoneFacts {
+pub struct TableTimeZoneOffsets {
     pub server_zone: String,
     /// How far the server's zone is ahead of UTC.
     pub server_offset: i64,
@@ -114,142 +129,170 @@ pub struct ZoneFacts {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ZoneVerdict {
+pub enum TimeZoneCheckResult {
     Fits,
-    /// The newest row would be from the future.
+    /// In the assumed time zone, the table's newest row would be dated in the future.
     Contradicted,
-    /// The server has another zone, and the rows do not rule that one out.
+    /// The database server uses another time zone than the assumed one, and the table's rows do not rule the server's
+    /// zone out.
     MayBeServers,
-    /// The newest row was written just now if it is in the server's zone.
+    /// The table's newest row was written just now if its timestamp is read in the database server's time zone.
     LooksLikeServers,
 }
 
-impl ZoneFacts {
-    pub fn verdict(&self) -> ZoneVerdict {
+impl TableTimeZoneOffsets {
+    pub fn check_assumed_time_zone(&self) -> TimeZoneCheckResult {
         let ahead_in = |offset: i64| self.newest_ahead.map(|ahead| ahead.saturating_sub(offset));
         let in_servers = ahead_in(self.server_offset);
-        if ahead_in(self.own_offset).is_some_and(|ahead| ahead > AHEAD) {
-            ZoneVerdict::Contradicted
-        } else if self.server_offset == self.own_offset
-            || in_servers.is_some_and(|ahead| ahead > AHEAD)
+        if ahead_in(self.own_offset).is_some_and(|ahead| ahead > FUTURE_TIMESTAMP_TOLERANCE_SECONDS)
         {
-            ZoneVerdict::Fits
-        } else if in_servers.is_some_and(|ahead| ahead > -AHEAD) {
-            ZoneVerdict::LooksLikeServers
+            TimeZoneCheckResult::Contradicted
+        } else if self.server_offset == self.own_offset
+            || in_servers.is_some_and(|ahead| ahead > FUTURE_TIMESTAMP_TOLERANCE_SECONDS)
+        {
+            TimeZoneCheckResult::Fits
+        } else if in_servers.is_some_and(|ahead| ahead > -FUTURE_TIMESTAMP_TOLERANCE_SECONDS) {
+            TimeZoneCheckResult::LooksLikeServers
         } else {
-            ZoneVerdict::MayBeServers
+            TimeZoneCheckResult::MayBeServers
         }
     }
 }
 
-/// Which tables to check.
+/// The tables that the time zone check covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tables {
+pub(crate) enum TimeZoneCheckScope {
     All,
-    /// Those that can block a resume: they name no zone, and the server is west of UTC.
+    /// Only the tables that can block a resume are checked: those that declare no time zone, where the server's zone is
+    /// west of UTC.
     Blocking,
 }
 
 /// Checks every table that has timestamps without a zone.
-pub(crate) async fn problems(
+pub(crate) async fn find_time_zone_problems(
     schema: &Schema,
-    tables: Tables,
+    tables: TimeZoneCheckScope,
     reading: &mut impl Database,
-) -> Result<Vec<Problem>, StoreError> {
+) -> Result<Vec<MappingProblem>, StoreError> {
     let mut problems = Vec::new();
     let mut is_utc_proven = false;
     // Records and payments come first. Only they are known to have an index on their time, and other tables go by their rows.
     let relations: Vec<Relation> = schema.mapping.tables.keys().copied().collect();
     for relation in relations {
-        let bound = schema.bound(relation);
-        let is_declared = bound.table.has("time_zone");
-        if !bound.has_local_times() || (is_declared && tables == Tables::Blocking) {
+        let bound = schema.mapped_relation(relation);
+        let is_declared = bound.table.has_column_role("time_zone");
+        if !bound.has_timestamps_without_zone()
+            || (is_declared && tables == TimeZoneCheckScope::Blocking)
+        {
             continue;
         }
-        let document = reading.fetch_generated(&query(&bound, tables)).await?;
-        let facts: ZoneFacts =
+        let document = reading
+            .fetch_generated(&time_zone_check_query(&bound, tables))
+            .await?;
+        let facts: TableTimeZoneOffsets =
             serde_json::from_value(document).map_err(|error| StoreError::CannotAnswer {
                 why: format!("the server's time zone could not be read: {error}"),
             })?;
         if is_utc_proven && !is_declared && facts.newest_ahead.is_none() {
             continue;
         }
-        is_utc_proven |= facts.own_offset == 0 && facts.verdict() == ZoneVerdict::Fits;
-        problems.extend(problem(&bound, &facts));
+        is_utc_proven |=
+            facts.own_offset == 0 && facts.check_assumed_time_zone() == TimeZoneCheckResult::Fits;
+        problems.extend(time_zone_problem(&bound, &facts));
     }
     Ok(problems)
 }
 
-/// Returns the query for the [`ZoneFacts`] of a table that is read as UTC. `rows` is a subquery with its times as `at`.
-pub fn query_in_utc(table: &str, rows: &str) -> String {
-    facts_query(&of_server(&literal(table)), "'UTC'", &newest_ahead(rows))
+/// Returns the query for the [`TableTimeZoneOffsets`] of a table that is read as UTC. `rows` is a subquery with its times as `at`.
+pub fn offsets_assuming_utc_sql(table: &str, rows: &str) -> String {
+    time_zone_offsets_sql(
+        &session_time_zone_sql(&quote_literal(table)),
+        "'UTC'",
+        &newest_row_seconds_ahead_sql(rows),
+    )
 }
 
-fn query(bound: &Bound<'_>, tables: Tables) -> Checked {
+fn time_zone_check_query(bound: &MappedRelation<'_>, tables: TimeZoneCheckScope) -> Checked {
     let is_sampled = matches!(
         bound.relation,
         Relation::Payments | Relation::IdempotencyKeys
     );
-    let newest = if is_sampled && bound.is_local_time("created_at") {
-        let (created_at, _) = bound.time(bound.source("created_at"));
-        let newest = newest_ahead(&format!("(SELECT {created_at} AS at {})", bound.rows()));
+    let newest = if is_sampled && bound.is_timestamp_without_zone("created_at") {
+        let (created_at, _) = bound.raw_and_timestamptz_sql(bound.column_role_source("created_at"));
+        let newest = newest_row_seconds_ahead_sql(&format!(
+            "(SELECT {created_at} AS at {})",
+            bound.filtered_from_clause_sql()
+        ));
         match tables {
-            Tables::All => newest,
-            Tables::Blocking => format!("CASE WHEN {} < 0 THEN {newest} END", offset("z.name")),
+            TimeZoneCheckScope::All => newest,
+            TimeZoneCheckScope::Blocking => format!(
+                "CASE WHEN {} < 0 THEN {newest} END",
+                utc_offset_sql("z.name")
+            ),
         }
     } else {
         "NULL".to_owned()
     };
-    let select = facts_query(&server_zone(bound.schema), &bound.zone(), &newest);
-    Checked::written("the check of the time zone", select, "")
+    let select = time_zone_offsets_sql(
+        &server_time_zone_sql(bound.schema),
+        &bound.time_zone_literal(),
+        &newest,
+    );
+    Checked::from_generated_sql("the check of the time zone", select, "")
 }
 
-fn facts_query(server: &str, own: &str, newest: &str) -> String {
+fn time_zone_offsets_sql(server: &str, own: &str, newest: &str) -> String {
     format!(
         "SELECT jsonb_build_object('server_zone', z.name, 'server_offset', {}, 'own_offset', {}, 'newest_ahead', {newest}) AS facts \
          FROM (SELECT {server} AS name) z",
-        offset("z.name"),
-        offset(own)
+        utc_offset_sql("z.name"),
+        utc_offset_sql(own)
     )
 }
 
-fn offset(zone: &str) -> String {
+fn utc_offset_sql(zone: &str) -> String {
     format!("extract(epoch FROM (now() AT TIME ZONE {zone}) - (now() AT TIME ZONE 'UTC'))::bigint")
 }
 
-/// A row that is more than a day ahead is wrong in every zone, which rule I16 reports.
-fn newest_ahead(rows: &str) -> String {
+/// Returns SQL for the seconds by which the newest row is ahead of UTC. It ignores a row that is more than a day ahead,
+/// which is wrong in every zone and is reported by rule I16.
+fn newest_row_seconds_ahead_sql(rows: &str) -> String {
     format!(
         "(SELECT extract(epoch FROM max(r.at) - (now() AT TIME ZONE 'UTC'))::bigint FROM {rows} r \
          WHERE r.at > '-infinity' AND r.at < (now() AT TIME ZONE 'UTC') + interval '1 day')"
     )
 }
 
-fn problem(bound: &Bound<'_>, facts: &ZoneFacts) -> Option<Problem> {
-    let declared = bound.table.column("time_zone");
+fn time_zone_problem(
+    bound: &MappedRelation<'_>,
+    facts: &TableTimeZoneOffsets,
+) -> Option<MappingProblem> {
+    let declared = bound.table.column_name_for_role("time_zone");
     let (zone, server) = (declared.unwrap_or("UTC"), &facts.server_zone);
     let name = bound.relation.as_str();
-    let section = bound.schema.mapping.section(bound.relation);
-    let (severity, what) = match (facts.verdict(), declared) {
-        (ZoneVerdict::Fits, _) | (ZoneVerdict::MayBeServers, Some(_)) => return None,
-        (ZoneVerdict::Contradicted, _) => (
-            Severity::Wrong,
+    let section = bound.schema.mapping.config_section_name(bound.relation);
+    let (severity, what) = match (facts.check_assumed_time_zone(), declared) {
+        (TimeZoneCheckResult::Fits, _) | (TimeZoneCheckResult::MayBeServers, Some(_)) => {
+            return None;
+        }
+        (TimeZoneCheckResult::Contradicted, _) => (
+            MappingProblemSeverity::Wrong,
             format!(
                 "read as {zone}, the newest row of {name} is from the future. The server's zone is {server}"
             ),
         ),
-        (ZoneVerdict::LooksLikeServers, Some(_)) => (
-            Severity::Warning,
+        (TimeZoneCheckResult::LooksLikeServers, Some(_)) => (
+            MappingProblemSeverity::Warning,
             format!(
                 "the mapping reads {name} as {zone}, but in the server's zone, {server}, its newest row was written just now"
             ),
         ),
-        (ZoneVerdict::MayBeServers | ZoneVerdict::LooksLikeServers, None) => (
+        (TimeZoneCheckResult::MayBeServers | TimeZoneCheckResult::LooksLikeServers, None) => (
             // West of UTC, a live lease would look as if it had expired hours ago.
             if facts.server_offset < 0 {
-                Severity::BlocksResumes
+                MappingProblemSeverity::BlocksResumes
             } else {
-                Severity::Warning
+                MappingProblemSeverity::Warning
             },
             format!(
                 "{name} has timestamps without a zone, the mapping names none, and the server's is {server}, so the end of a lease is not known"
@@ -263,7 +306,7 @@ fn problem(bound: &Bound<'_>, facts: &ZoneFacts) -> Option<Problem> {
             "\"{server}\" if your service writes the server's local time, or to \"UTC\" if it writes UTC"
         )
     };
-    Some(Problem {
+    Some(MappingProblem {
         severity,
         what: format!("time zone: {what}"),
         fix: format!("set time_zone in {section} to {proposal}, and run unstuck install --apply"),
@@ -278,22 +321,27 @@ mod tests {
     fn the_newest_row_can_rule_a_zone_out() {
         const HOUR: i64 = 3_600;
         for (server, own, newest, expected) in [
-            (0, 0, Some(-HOUR), ZoneVerdict::Fits),
-            (0, 0, Some(HOUR), ZoneVerdict::Contradicted),
-            (-8, 0, Some(-HOUR), ZoneVerdict::Fits),
-            (-8, 0, Some(-8 * HOUR - 5), ZoneVerdict::LooksLikeServers),
-            (-8, 0, Some(-9 * HOUR), ZoneVerdict::MayBeServers),
-            (-8, 0, None, ZoneVerdict::MayBeServers),
-            (-8, -8, Some(-5), ZoneVerdict::Contradicted),
-            (2, 2, Some(2 * HOUR), ZoneVerdict::Fits),
+            (0, 0, Some(-HOUR), TimeZoneCheckResult::Fits),
+            (0, 0, Some(HOUR), TimeZoneCheckResult::Contradicted),
+            (-8, 0, Some(-HOUR), TimeZoneCheckResult::Fits),
+            (
+                -8,
+                0,
+                Some(-8 * HOUR - 5),
+                TimeZoneCheckResult::LooksLikeServers,
+            ),
+            (-8, 0, Some(-9 * HOUR), TimeZoneCheckResult::MayBeServers),
+            (-8, 0, None, TimeZoneCheckResult::MayBeServers),
+            (-8, -8, Some(-5), TimeZoneCheckResult::Contradicted),
+            (2, 2, Some(2 * HOUR), TimeZoneCheckResult::Fits),
         ] {
-            let facts = ZoneFacts {
+            let facts = TableTimeZoneOffsets {
                 server_zone: String::new(),
                 server_offset: server * HOUR,
                 own_offset: own * HOUR,
                 newest_ahead: newest,
             };
-            assert_eq!(facts.verdict(), expected, "{facts:?}");
+            assert_eq!(facts.check_assumed_time_zone(), expected, "{facts:?}");
         }
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::snapshot::{Signal, SignalCount, Snapshot};
 use guard::approval::{ResumeRequest, ResumeState};
-use payments::money::{AtRisk, Totals};
+use payments::money::{MoneyAtRisk, Totals};
 use payments::rule::{RuleReport, RuleState};
 use payments::time::{self, Instant};
 
@@ -20,7 +20,7 @@ mod settlement;
 mod unresolved;
 mod violations;
 
-pub use unresolved::{MAY_BE_CHARGED, UNKNOWN_OUTCOME};
+pub use unresolved::{MAY_BE_CHARGED_WARNING, UNKNOWN_OUTCOME_SUFFIX};
 pub use violations::describe_violations;
 
 /// The severity of an alarm, ordered from the least to the most severe.
@@ -37,7 +37,7 @@ pub enum Level {
 
 impl Level {
     /// Returns the two-character marker that is printed before a line of this level.
-    pub fn sign(self) -> &'static str {
+    pub fn line_marker(self) -> &'static str {
         match self {
             Self::Ok => "ok",
             Self::Caution => " !",
@@ -56,9 +56,9 @@ impl Level {
     }
 }
 
-/// The alarm thresholds from the `[normal]` configuration section, by signal name. A signal that is
+/// The alarm thresholds from the `[normal]` configuration section, by the name of the monitored count. A count that is
 /// not configured has no entry.
-pub type Normals = BTreeMap<String, u64>;
+pub type AlarmThresholds = BTreeMap<String, u64>;
 
 /// A problem that needs a person, with the suggested next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,7 +98,7 @@ impl Alarm {
     }
 
     /// Returns true if this alarm is about a spike of HTTP 409 or 422 responses.
-    pub fn is_spike(&self) -> bool {
+    pub fn is_http_error_spike(&self) -> bool {
         ["409", "422"].contains(&self.key.as_str())
     }
 
@@ -108,7 +108,7 @@ impl Alarm {
     }
 
     /// Returns the summary and the consequence as full sentences.
-    pub fn sentence(&self) -> String {
+    pub fn full_message(&self) -> String {
         let mut text = self.what.clone();
         if !text.ends_with('.') {
             text.push('.');
@@ -123,7 +123,7 @@ impl Alarm {
 
 /// All alarms of one snapshot, and the overall level.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Assessment {
+pub struct AlarmAssessment {
     /// The level of the worst alarm, in the order critical, not known, caution, OK.
     pub level: Level,
     /// The alarms, worst first.
@@ -132,15 +132,15 @@ pub struct Assessment {
     pub waiting: Option<Alarm>,
     /// The total amount of all payments that are stuck or have an unknown outcome, whichever alarm
     /// is the worst.
-    pub at_risk: AtRisk,
+    pub at_risk: MoneyAtRisk,
     /// The sentence to show when there is no alarm. It mentions only what was actually checked.
     pub all_clear: String,
 }
 
-impl Assessment {
+impl AlarmAssessment {
     /// Returns the alarms to show, worst first. The alarms about stuck, unknown-outcome and pending
     /// payments are merged into one.
-    pub fn shown(&self) -> Vec<&Alarm> {
+    pub fn alarms_to_show(&self) -> Vec<&Alarm> {
         let is_merged = |alarm: &&Alarm| {
             matches!(
                 alarm.signal,
@@ -158,11 +158,11 @@ impl Assessment {
     }
 }
 
-/// Returns the alarm level of one signal. A count above its threshold is critical if money may have
-/// moved, and a caution otherwise.
-pub fn level_of(counted: &SignalCount, normals: &Normals) -> Level {
+/// Returns the alarm level of one monitored count, such as stuck records. A count above its threshold is critical if
+/// money may have moved, and a caution otherwise.
+pub fn signal_alarm_level(counted: &SignalCount, normals: &AlarmThresholds) -> Level {
     let normal = normals.get(counted.signal.as_str()).copied().unwrap_or(0);
-    if counted.count.least() <= normal {
+    if counted.count.lower_bound() <= normal {
         return Level::Ok;
     }
     match counted.signal {
@@ -175,37 +175,42 @@ pub fn level_of(counted: &SignalCount, normals: &Normals) -> Level {
 
 /// Computes the alarms and the overall level of a snapshot. The level is OK only if every query for
 /// the mapped tables has succeeded.
-pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
+pub fn compute_alarms_for_snapshot(
+    snapshot: &Snapshot,
+    normals: &AlarmThresholds,
+) -> AlarmAssessment {
     let mut alarms: Vec<Alarm> = Signal::ALL
         .into_iter()
         .filter_map(|signal| match snapshot.signal_count(signal) {
-            Some(counted) => signal_alarm(counted, &counted.count.to_string(), normals),
+            Some(counted) => {
+                alarm_for_monitored_count(counted, &counted.count.to_string(), normals)
+            }
             // The count failed, but the list shows some rows, so there are at least that many.
-            None => incomplete::listed(snapshot, signal).and_then(|counted| {
-                signal_alarm(&counted, &format!("{}+", counted.count), normals)
+            None => incomplete::count_listed_payments(snapshot, signal).and_then(|counted| {
+                alarm_for_monitored_count(&counted, &format!("{}+", counted.count), normals)
             }),
         })
         .collect();
     let stuck = alarms
         .iter()
         .any(|alarm| alarm.signal == Some(Signal::Stuck));
-    decided::replace_alarms(snapshot, &mut alarms);
-    alarms.extend(unclaimed_retries(snapshot));
-    alarms.extend(rates::mismatches(snapshot, normals));
+    decided::downgrade_alarms_awaiting_service(snapshot, &mut alarms);
+    alarms.extend(unclaimed_retries_alarm(snapshot));
+    alarms.extend(rates::payload_mismatch_alarm(snapshot, normals));
     // Retries of a stuck record get 409. The alarm about stuck records already says so.
-    alarms.extend(rates::conflicts(snapshot, normals).filter(|_| !stuck));
-    alarms.extend(incomplete::alarms(snapshot));
-    alarms.extend(violations::alarms(snapshot));
-    alarms.extend(settlement::alarm(snapshot));
+    alarms.extend(rates::key_conflict_alarms(snapshot, normals).filter(|_| !stuck));
+    alarms.extend(incomplete::incomplete_data_alarms(snapshot));
+    alarms.extend(violations::rule_violation_alarms(snapshot));
+    alarms.extend(settlement::open_breaks_alarm(snapshot));
     alarms.sort_by_key(|alarm| std::cmp::Reverse(alarm.level));
     let level = alarms
         .iter()
         .map(|alarm| alarm.level)
         .max()
         .unwrap_or(Level::Ok);
-    let at_risk = incomplete::at_risk(snapshot);
-    let waiting = unresolved::alarm(snapshot, &alarms, &at_risk);
-    Assessment {
+    let at_risk = incomplete::money_at_risk(snapshot);
+    let waiting = unresolved::unresolved_payments_alarm(snapshot, &alarms, &at_risk);
+    AlarmAssessment {
         level,
         alarms,
         waiting,
@@ -217,19 +222,28 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
 /// Builds the all-clear sentence for a snapshot without alarms. The sentence says what was checked.
 fn all_clear_sentence(snapshot: &Snapshot) -> String {
     let holds = |report: &&RuleReport| matches!(report.state, RuleState::Holds { .. });
-    let youngest = snapshot.rules.iter().filter_map(RuleReport::since).max();
+    let youngest = snapshot
+        .rules
+        .iter()
+        .filter_map(RuleReport::checked_back_to)
+        .max();
     let rules = match snapshot.rules.iter().filter(holds).count() {
         0 => "no rule can be checked".to_owned(),
         1 => "1 rule was checked, with no violations".to_owned(),
         all => format!("{all} rules were checked, with no violations"),
     };
     let window = youngest
-        .map(|at| format!(" for rows since {}", time::since(at, snapshot.db_now)))
+        .map(|at| {
+            format!(
+                " for rows since {}",
+                time::format_hh_mm_dated_unless_today(at, snapshot.db_now)
+            )
+        })
         .unwrap_or_default();
     let has_any = |signal| {
         snapshot
             .signal_count(signal)
-            .is_some_and(|counted| counted.count.least() > 0)
+            .is_some_and(|counted| counted.count.lower_bound() > 0)
     };
     let open = if has_any(Signal::Stuck) || has_any(Signal::Unknown) {
         "The number of stuck or unknown payments is within the normal limits"
@@ -249,8 +263,12 @@ fn all_clear_sentence(snapshot: &Snapshot) -> String {
     format!("{open}; {rules}{window}.{caveat}")
 }
 
-fn signal_alarm(counted: &SignalCount, n: &str, normals: &Normals) -> Option<Alarm> {
-    let level = level_of(counted, normals);
+fn alarm_for_monitored_count(
+    counted: &SignalCount,
+    n: &str,
+    normals: &AlarmThresholds,
+) -> Option<Alarm> {
+    let level = signal_alarm_level(counted, normals);
     if level == Level::Ok {
         return None;
     }
@@ -299,7 +317,7 @@ fn signal_alarm(counted: &SignalCount, n: &str, normals: &Normals) -> Option<Ala
 
 /// Raises an alarm for retry requests that the payment service's recoverer has not claimed. An
 /// unavailable list raises none, because many databases have no table for retry requests.
-fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
+fn unclaimed_retries_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     let open = snapshot
         .resumes
         .value()?
@@ -325,12 +343,12 @@ fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
 }
 
 /// Builds the status line of `unstuck check` from the worst alarm and the number of other alarms.
-pub fn check_line(assessment: &Assessment, now: Instant) -> String {
-    let shown = assessment.shown();
+pub fn check_command_status_line(assessment: &AlarmAssessment, now: Instant) -> String {
+    let shown = assessment.alarms_to_show();
     let Some(worst) = shown.first() else {
         return format!("{}: {}", Level::Ok.as_str(), assessment.all_clear);
     };
-    let mut line = format!("{}: {}", assessment.level.as_str(), worst.sentence());
+    let mut line = format!("{}: {}", assessment.level.as_str(), worst.full_message());
     // This counts each payment once, and includes those without a known amount.
     let money = if assessment.waiting.is_some() {
         assessment.at_risk.to_string()
@@ -343,8 +361,8 @@ pub fn check_line(assessment: &Assessment, now: Instant) -> String {
     if let Some(since) = worst.since {
         line = format!(
             "{line} Since {} ({}).",
-            time::since(since, now),
-            time::spoken(time::age(since, now))
+            time::format_hh_mm_dated_unless_today(since, now),
+            time::format_duration_for_prose(time::age(since, now))
         );
     }
     match shown.len().saturating_sub(1) {

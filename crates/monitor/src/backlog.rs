@@ -11,14 +11,14 @@ use payments::record::Record;
 use payments::time::{Instant, Seconds};
 
 /// The maximum number of rows that are read for each list of unresolved payments.
-pub const MOST_ROWS: usize = 100_000;
+pub const MAX_BACKLOG_ROWS: usize = 100_000;
 
 /// The stuck records and the payments with an unknown outcome, read at the same moment. Each list
 /// is sorted oldest first and has no duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Backlog {
-    pub stuck: Answer<List>,
-    pub unknown: Answer<List>,
+pub struct UnresolvedPaymentBacklog {
+    pub stuck: Answer<UnresolvedRecordList>,
+    pub unknown: Answer<UnresolvedRecordList>,
     /// The records that appear in the newest rows of the audit log. Only these records can have
     /// been looked up at the provider recently.
     pub recently_logged: BTreeSet<RecordId>,
@@ -28,32 +28,36 @@ pub struct Backlog {
 
 /// A list of unresolved records, which may have been cut off at the row limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct List {
+pub struct UnresolvedRecordList {
     pub records: Vec<Record>,
-    /// Whether the query stopped at [`MOST_ROWS`].
+    /// Whether the query stopped at [`MAX_BACKLOG_ROWS`].
     pub is_cut_off: bool,
 }
 
-impl Backlog {
-    /// Builds both lists from a snapshot that was read without the usual row limit.
-    pub fn of(snapshot: &Snapshot, stuck_after: Seconds) -> Self {
+impl UnresolvedPaymentBacklog {
+    /// Builds the lists of stuck and of unknown-outcome payments from a snapshot that was read without the usual row
+    /// limit.
+    pub fn from_snapshot(snapshot: &Snapshot, stuck_after: Seconds) -> Self {
         let at = snapshot.db_now;
         let is_unknown = |record: &Record| has_unknown_outcome(record, stuck_after, at);
         let log = snapshot.log.value().into_iter().flatten();
         Self {
-            stuck: List::of(&snapshot.stuck, |_| true),
-            unknown: List::of(&snapshot.unknown, is_unknown),
+            stuck: UnresolvedRecordList::from_matching_rows(&snapshot.stuck, |_| true),
+            unknown: UnresolvedRecordList::from_matching_rows(&snapshot.unknown, is_unknown),
             recently_logged: log.filter_map(|entry| entry.target.clone()).collect(),
             at,
         }
     }
 }
 
-impl List {
+impl UnresolvedRecordList {
     /// Keeps the rows for which `wanted` returns true, and removes duplicates of the same record.
-    fn of(rows: &Answer<Vec<Record>>, wanted: impl Fn(&Record) -> bool) -> Answer<Self> {
+    fn from_matching_rows(
+        rows: &Answer<Vec<Record>>,
+        wanted: impl Fn(&Record) -> bool,
+    ) -> Answer<Self> {
         rows.clone().map(|mut records| {
-            let is_cut_off = records.len() >= MOST_ROWS;
+            let is_cut_off = records.len() >= MAX_BACKLOG_ROWS;
             let mut seen = BTreeSet::new();
             records.retain(|record| wanted(record) && seen.insert(record.id.clone()));
             Self {
@@ -68,7 +72,7 @@ impl List {
 /// being processed.
 fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) -> bool {
     let lease = &record.lease;
-    let held_by_person = lease.holder.as_ref().is_some_and(Holder::is_person);
+    let held_by_person = lease.holder.as_ref().is_some_and(Holder::is_operator);
     let worker_until = lease.until.filter(|_| !held_by_person);
     if worker_until.is_some_and(|until| until > now) {
         return false;

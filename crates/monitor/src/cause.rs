@@ -12,11 +12,11 @@ use payments::money::Count;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecoveryPoint};
-use payments::rule::{Breach, RuleReport};
+use payments::rule::{RuleReport, RuleViolation};
 use payments::time::{Instant, Seconds};
 
 /// Words in the description of a change event that indicate that a worker process has exited.
-const EXIT_WORDS: &[&str] = &[
+const WORKER_EXIT_KEYWORDS: &[&str] = &[
     "killed",
     "crash",
     "out of memory",
@@ -29,7 +29,7 @@ const EXIT_WORDS: &[&str] = &[
 
 /// The phrases with which a change event begins when the payment service's recovery worker was
 /// turned off.
-const OFF_WORDS: &[&str] = &[
+const RECOVERY_WORKER_OFF_PHRASES: &[&str] = &[
     "switched off",
     "turned off",
     "disabled",
@@ -41,35 +41,35 @@ const OFF_WORDS: &[&str] = &[
 
 /// A deploy or other change is shown as possibly related if it happened at most this long before
 /// the first unresolved record.
-const RELATED_WITHIN: Seconds = Seconds(600);
+const RELATED_CHANGE_WINDOW: Seconds = Seconds(600);
 
 /// The minimum number of unresolved records that one provider must have to be named in the cause.
-const FEWEST_FOR_PROVIDER: usize = 3;
+const MIN_RECORDS_TO_BLAME_PROVIDER: usize = 3;
 
 pub(super) const DAY: Seconds = Seconds(86_400);
 
-pub const NO_CAUSE: &str = "no common cause found";
+pub const NO_COMMON_CAUSE_TEXT: &str = "no common cause found";
 
-const DECIDED: &str = "decided, and waiting for your service";
+const AWAITING_SERVICE_CAUSE: &str = "decided, and waiting for your service";
 
 /// Unresolved records that share a cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Group {
+pub struct RecordsWithSameCause {
     /// The cause, as a sentence without a full stop.
     pub why: String,
     pub records: Vec<RecordId>,
     pub money: Totals,
-    /// The creation time of the oldest record.
+    /// The creation time of the oldest unresolved record in the group.
     pub since: Instant,
     /// The number of unresolved payments that were counted but not listed. They may have the same
     /// cause.
     unlisted: u64,
 }
 
-impl Group {
+impl RecordsWithSameCause {
     /// Formats the size of the group, such as `41`, or `200+` if some unresolved payments were not
     /// listed.
-    pub fn count(&self) -> String {
+    pub fn count_label(&self) -> String {
         format!(
             "{}{}",
             self.records.len(),
@@ -80,22 +80,22 @@ impl Group {
 
 /// Returns the change events that may relate to an incident, without the routine runs of background
 /// jobs.
-pub fn relevant_changes(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
+pub fn non_routine_change_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
     snapshot
         .changes
         .value()
         .into_iter()
         .flatten()
-        .filter(|change| !is_routine(change))
+        .filter(|change| !is_routine_job_run(change))
 }
 
 /// Whether a change event is a routine run of a background job.
-pub fn is_routine(change: &ChangeEvent) -> bool {
-    ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change)
+pub fn is_routine_job_run(change: &ChangeEvent) -> bool {
+    ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_worker_switch_off_event(change)
 }
 
 /// Returns the change events that report the exit of a worker process.
-fn exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
+fn worker_exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
     snapshot
         .changes
         .value()
@@ -103,13 +103,13 @@ fn exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
         .flatten()
         .filter(|change| {
             let what = change.what.to_lowercase();
-            EXIT_WORDS.iter().any(|word| what.contains(word))
+            WORKER_EXIT_KEYWORDS.iter().any(|word| what.contains(word))
         })
 }
 
 /// Returns the time, the worker's name and the reason for each exit of a worker process.
 pub fn worker_exits(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
-    exit_events(snapshot)
+    worker_exit_events(snapshot)
         .filter_map(|change| {
             let (who, how) = change.what.split_once(' ')?;
             Some((
@@ -122,7 +122,7 @@ pub fn worker_exits(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
 }
 
 /// Returns the event that switched the payment service's recovery worker off, if it is still off.
-pub fn recoverer_switched_off(snapshot: &Snapshot) -> Option<&ChangeEvent> {
+pub fn recovery_worker_off_event(snapshot: &Snapshot) -> Option<&ChangeEvent> {
     let recoverer = snapshot
         .changes
         .value()?
@@ -130,12 +130,14 @@ pub fn recoverer_switched_off(snapshot: &Snapshot) -> Option<&ChangeEvent> {
         .filter(|change| change.kind == "recoverer");
     recoverer
         .max_by_key(|change| change.at)
-        .filter(|change| is_off(change))
+        .filter(|change| is_worker_switch_off_event(change))
 }
 
-fn is_off(change: &ChangeEvent) -> bool {
+fn is_worker_switch_off_event(change: &ChangeEvent) -> bool {
     let what = change.what.to_lowercase();
-    OFF_WORDS.iter().any(|word| what.starts_with(word))
+    RECOVERY_WORKER_OFF_PHRASES
+        .iter()
+        .any(|word| what.starts_with(word))
 }
 
 /// Returns true if two snapshots have the same causes, so that the grouping need not be computed
@@ -146,30 +148,33 @@ pub fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
         && Arc::ptr_eq(&old.unknown, &new.unknown)
         && (&old.at_risk, old.changes.value(), old.providers.value())
             == (&new.at_risk, new.changes.value(), new.providers.value())
-        && decided::operations(old) == decided::operations(new)
-        && short_leases(old).eq(short_leases(new))
+        && decided::record_ids_awaiting_service(old) == decided::record_ids_awaiting_service(new)
+        && short_lease_violations(old).eq(short_lease_violations(new))
 }
 
-fn short_leases(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
+fn short_lease_violations(snapshot: &Snapshot) -> impl Iterator<Item = &RuleViolation> {
     snapshot
         .rules
         .iter()
         .filter(|report| report.rule.id == "I7")
-        .flat_map(RuleReport::breaches)
+        .flat_map(RuleReport::violations)
 }
 
 /// Groups unresolved records by cause, the largest group first.
-pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
+pub fn group_records_by_cause(
+    snapshot: &Snapshot,
+    waiting: &[&Record],
+) -> Vec<RecordsWithSameCause> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
-    let exit_events: Vec<_> = exit_events(snapshot).collect();
-    let decided = decided::operations(snapshot);
-    let short_leases = short_leases(snapshot)
+    let exit_events: Vec<_> = worker_exit_events(snapshot).collect();
+    let decided = decided::record_ids_awaiting_service(snapshot);
+    let short_leases = short_lease_violations(snapshot)
         .filter_map(|breach| breach.scope.as_ref().zip(breach.key.as_ref()))
         .collect();
     for record in waiting {
         if decided.contains(&record.id) {
             by_reason
-                .entry(DECIDED.to_owned())
+                .entry(AWAITING_SERVICE_CAUSE.to_owned())
                 .or_default()
                 .push(record);
             continue;
@@ -177,9 +182,15 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
         let ended = exit_events
             .iter()
             .copied()
-            .find(|change| is_exit_of_holder(change, record));
+            .find(|change| is_exit_of_lease_holder(change, record));
         by_reason
-            .entry(cause_of(record, ended, waiting, &short_leases, snapshot))
+            .entry(most_specific_cause(
+                record,
+                ended,
+                waiting,
+                &short_leases,
+                snapshot,
+            ))
             .or_default()
             .push(record);
     }
@@ -187,9 +198,9 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
         .at_risk
         .as_ref()
         .and_then(|all| all.count)
-        .map_or(0, Count::least);
+        .map_or(0, Count::lower_bound);
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
-    let mut groups: Vec<Group> = by_reason
+    let mut groups: Vec<RecordsWithSameCause> = by_reason
         .into_iter()
         .filter_map(|(why, records)| {
             let since = records.iter().map(|record| record.created_at).min()?;
@@ -198,7 +209,7 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
                 .filter_map(|record| record.money.clone())
                 .collect();
             let records = records.iter().map(|record| record.id.clone()).collect();
-            Some(Group {
+            Some(RecordsWithSameCause {
                 why,
                 records,
                 money,
@@ -211,8 +222,8 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     // come last.
     groups.sort_by_key(|group| {
         (
-            group.why == DECIDED,
-            group.why == NO_CAUSE,
+            group.why == AWAITING_SERVICE_CAUSE,
+            group.why == NO_COMMON_CAUSE_TEXT,
             Reverse(group.records.len()),
         )
     });
@@ -225,7 +236,7 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
 /// If the mapped tables have no status for an unknown outcome, every overdue open payment is
 /// included. Stuck idempotency records are then included only if there is no such payment, because
 /// they may belong to those same payments.
-pub fn unresolved_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
+pub fn unresolved_record_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
     let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
     let open = |record: &Record| {
         record.payment_status == Some(PaymentStatus::Unknown)
@@ -236,7 +247,7 @@ pub fn unresolved_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
         snapshot.stuck.value().map_or(0, Vec::len),
         HashSet::with_capacity(400),
     );
-    let waiting = listed(snapshot).filter(|(position, record)| {
+    let waiting = enumerate_stuck_and_unknown(snapshot).filter(|(position, record)| {
         if *position < stuck {
             takes_keys
         } else {
@@ -249,16 +260,19 @@ pub fn unresolved_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
         .collect()
 }
 
-pub fn records_at<'s>(snapshot: &'s Snapshot, positions: &[usize]) -> Vec<&'s Record> {
+pub fn unresolved_records_at_positions<'s>(
+    snapshot: &'s Snapshot,
+    positions: &[usize],
+) -> Vec<&'s Record> {
     let mut positions = positions.iter().peekable();
-    listed(snapshot)
+    enumerate_stuck_and_unknown(snapshot)
         .filter_map(|(position, record)| positions.next_if_eq(&&position).and(Some(record)))
         .collect()
 }
 
 /// Iterates over the stuck records and then the payments with an unknown outcome, numbering them
 /// consecutively.
-fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
+fn enumerate_stuck_and_unknown(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
     snapshot
         .stuck
         .value()
@@ -268,8 +282,8 @@ fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
         .enumerate()
 }
 
-/// Returns the most specific cause for which there is evidence.
-fn cause_of(
+/// Returns the most specific cause of an unresolved payment for which the snapshot has evidence.
+fn most_specific_cause(
     record: &Record,
     ended: Option<&ChangeEvent>,
     all: &[&Record],
@@ -300,15 +314,18 @@ fn cause_of(
         (_, Some(provider)) if times_out(provider) => {
             format!("{provider} responded late or not at all")
         }
-        (_, Some(provider)) if alike.take(FEWEST_FOR_PROVIDER).count() == FEWEST_FOR_PROVIDER => {
-            format!("no response from {provider} is stored; {NO_CAUSE}")
+        (_, Some(provider))
+            if alike.take(MIN_RECORDS_TO_BLAME_PROVIDER).count()
+                == MIN_RECORDS_TO_BLAME_PROVIDER =>
+        {
+            format!("no response from {provider} is stored; {NO_COMMON_CAUSE_TEXT}")
         }
-        _ => NO_CAUSE.to_owned(),
+        _ => NO_COMMON_CAUSE_TEXT.to_owned(),
     }
 }
 
 /// Returns true if the event is the exit of the worker that held the record's lease at that time.
-fn is_exit_of_holder(change: &ChangeEvent, record: &Record) -> bool {
+fn is_exit_of_lease_holder(change: &ChangeEvent, record: &Record) -> bool {
     let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else {
         return false;
     };
@@ -321,9 +338,9 @@ fn is_exit_of_holder(change: &ChangeEvent, record: &Record) -> bool {
 
 /// Returns the deploys and other changes that happened shortly before `moment`, newest first. They
 /// are shown as context, not as causes.
-pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&ChangeEvent> {
-    let before = relevant_changes(snapshot)
-        .filter(|change| (RELATED_WITHIN.before(moment)..=moment).contains(&change.at));
+pub fn change_events_before_incident(moment: Instant, snapshot: &Snapshot) -> Vec<&ChangeEvent> {
+    let before = non_routine_change_events(snapshot)
+        .filter(|change| (RELATED_CHANGE_WINDOW.before(moment)..=moment).contains(&change.at));
     let mut before: Vec<_> = before.filter(|change| change.kind != "recoverer").collect();
     before.sort_by_key(|change| Reverse(change.at));
     before

@@ -4,17 +4,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::alarm::{Alarm, Assessment, Level};
-use super::cause::Group;
-use payments::money::{Count, Sum, Totals};
+use super::alarm::{Alarm, AlarmAssessment, Level};
+use super::cause::RecordsWithSameCause;
+use payments::money::{Count, SumCompleteness, Totals};
 
 /// The current alarms and causes of one database.
 #[derive(Debug)]
 pub struct DatabaseStatus<'a> {
     pub name: &'a str,
     /// The database's alarms, or `None` if it is unreachable or its snapshot is stale.
-    pub assessment: Option<&'a Assessment>,
-    pub causes: &'a [Group],
+    pub assessment: Option<&'a AlarmAssessment>,
+    pub causes: &'a [RecordsWithSameCause],
 }
 
 impl DatabaseStatus<'_> {
@@ -25,7 +25,7 @@ impl DatabaseStatus<'_> {
 
     /// Returns true if this database's counts may be incomplete, even if it already has a critical
     /// alarm.
-    fn is_uncertain(&self) -> bool {
+    fn may_have_incomplete_counts(&self) -> bool {
         self.level() == Level::NotKnown
             || self
                 .assessment
@@ -34,7 +34,7 @@ impl DatabaseStatus<'_> {
 }
 
 /// Returns the worst level of all databases, and a sentence that summarises them.
-pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
+pub fn summarise_databases(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
     let names = |has: &dyn Fn(&DatabaseStatus<'_>) -> bool| {
         let names: Vec<&str> = databases
             .iter()
@@ -52,7 +52,7 @@ pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
             .assessment
             .is_some_and(|assessment| assessment.waiting.is_some())
     };
-    let unknown = names(&|database| database.is_uncertain());
+    let unknown = names(&|database| database.may_have_incomplete_counts());
     let waiting = names(&has_unresolved).map(|names| {
         let risks = || {
             databases
@@ -61,14 +61,17 @@ pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
                 .filter_map(|database| Some(&database.assessment?.at_risk))
         };
         let count = risks()
-            .map(|risk| risk.count.map_or(1, Count::least))
+            .map(|risk| risk.count.map_or(1, Count::lower_bound))
             .fold(0, u64::saturating_add);
         let is_exact =
             unknown.is_none() && risks().all(|risk| matches!(risk.count, Some(Count::Exactly(_))));
         let mut money: Totals = risks().flat_map(|risk| risk.money.iter()).collect();
-        if !is_exact || risks().any(|risk| risk.unpriced > 0 || risk.money.over() != Sum::default())
+        if !is_exact
+            || risks().any(|risk| {
+                risk.unpriced > 0 || risk.money.completeness() != SumCompleteness::default()
+            })
         {
-            money.cut();
+            money.mark_as_lower_bound();
         }
         let money = if money.is_empty() {
             "amounts NOT KNOWN".to_owned()
@@ -85,7 +88,7 @@ pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
         let mut others = database
             .assessment
             .into_iter()
-            .flat_map(Assessment::shown)
+            .flat_map(AlarmAssessment::alarms_to_show)
             .skip(usize::from(has_unresolved(database)));
         others.any(|alarm| matches!(alarm.level, Level::Critical | Level::Caution))
     });
@@ -116,7 +119,7 @@ pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
 
 /// Lists each cause of unresolved payments once, the most frequent first, with its count in each
 /// database. An example is `labpay responded late or not at all: eu 41, us 3`.
-pub fn causes(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
+pub fn causes_across_databases(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
     let mut by_cause: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
     for (database, group) in databases
         .iter()
@@ -124,7 +127,7 @@ pub fn causes(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
     {
         let (all, counts) = by_cause.entry(&group.why).or_default();
         *all += group.records.len();
-        counts.push(format!("{} {}", database.name, group.count()));
+        counts.push(format!("{} {}", database.name, group.count_label()));
     }
     let mut causes: Vec<_> = by_cause.into_iter().collect();
     causes.sort_by_key(|(_, (all, _))| Reverse(*all));

@@ -5,12 +5,14 @@ mod incident;
 use std::collections::BTreeMap;
 
 use guard::log::LogEntry;
-use guard::plan::step_of;
-use guard::record_facts::RecordFacts;
-use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed, OrderSearch};
+use guard::plan::current_recovery_decision;
+use guard::record_facts::RecordWithHistory;
+use payments::evidence::{
+    Absence, ChargeOwner, Class, LookupOutcome, Observed, OrderChargeSearchCoverage,
+};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
-use payments::names::PaymentNames;
+use payments::names::PaymentDisplayInfo;
 use payments::payment::PaymentStatus;
 use payments::policy::Context;
 use payments::query::Window;
@@ -19,27 +21,28 @@ use payments::recovery::Step;
 use payments::time::Instant;
 
 use crate::snapshot::ChangeEvent;
-use crate::survey::Share;
+use crate::survey::PaymentTally;
 use guard::payment_state::PaymentState;
 
-pub use incident::widened;
+pub use incident::widen_period_by_margin;
 
-/// The state of an affected payment, after it was read again and looked up.
+/// The state of a payment affected by an incident, after it was read again and looked up at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outcome {
-    /// It is recorded as paid, and the provider has its charge.
+pub enum AffectedPaymentOutcome {
+    /// The payment is recorded as paid, and the provider has its charge.
     Paid,
-    /// It is finished without payment, and the provider holds no money for it.
+    /// The payment is finished as unpaid, and the provider holds no money for it.
     NotPaid,
-    /// It is not finished in our database.
+    /// The payment is not finished in our database.
     Open(PaymentState),
-    /// It is finished, and the provider says otherwise.
+    /// The payment is finished in our database, but the provider reports a different result.
     Disagrees,
-    /// It is finished, and the provider's response neither confirms nor contradicts that.
+    /// The payment is finished in our database, and the provider's response neither confirms nor contradicts its
+    /// result.
     Unconfirmed,
 }
 
-impl Outcome {
+impl AffectedPaymentOutcome {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Paid => "paid",
@@ -67,32 +70,35 @@ impl Outcome {
         }
     }
 
-    pub fn is_settled(self) -> bool {
+    pub fn is_confirmed_by_provider(self) -> bool {
         matches!(self, Self::Paid | Self::NotPaid)
     }
 
-    /// Whether it is unfinished and took no money, as happens on any day.
-    pub fn is_without_money(self) -> bool {
+    /// Returns true if the payment is unfinished and took no money, which also happens on days without an incident.
+    pub fn is_open_and_uncharged(self) -> bool {
         matches!(
             self,
             Self::Open(PaymentState::Declined | PaymentState::Abandoned | PaymentState::NoCharge)
         )
     }
 
-    /// Compares a record with its newest look-up.
-    pub fn of(facts: &RecordFacts, context: &Context) -> Self {
+    /// Determines the payment's outcome by comparing its idempotency record with the newest provider look-up.
+    pub fn from_record_and_lookup(facts: &RecordWithHistory, context: &Context) -> Self {
         let detail = &facts.detail;
         if detail.record.status != RecordStatus::Done {
-            return Self::Open(PaymentState::of(facts).unwrap_or(PaymentState::NotKnown));
+            return Self::Open(
+                PaymentState::from_newest_look_up(facts).unwrap_or(PaymentState::NotKnown),
+            );
         }
-        let Some(evidence) = facts.newest_evidence() else {
+        let Some(evidence) = facts.newest_provider_look_up() else {
             return Self::Unconfirmed;
         };
-        if step_of(facts, context).step != Step::NothingToDo {
+        if current_recovery_decision(facts, context).step != Step::NothingToDo {
             return Self::Disagrees;
         }
-        let charges = evidence.deciding_charges();
-        let is_own = |charge: &Observed| charge.owner(detail) == ChargeOwner::ThisPayment;
+        let charges = evidence.charges_for_recovery_decision();
+        let is_own =
+            |charge: &Observed| charge.owning_payment_or_order(detail) == ChargeOwner::ThisPayment;
         let is_charged = charges
             .iter()
             .any(|charge| charge.class == Class::Succeeded && is_own(charge));
@@ -119,8 +125,8 @@ impl Outcome {
         };
         // A second charge would be owed to the customer, so an unfinished search confirms nothing.
         let is_cut_short = matches!(
-            evidence.order_search(),
-            Some(OrderSearch::Incomplete { .. })
+            evidence.order_charge_search_coverage(),
+            Some(OrderChargeSearchCoverage::Incomplete { .. })
         );
         match (is_recorded_as_paid, is_charged) {
             (true, true) if !is_cut_short => Self::Paid,
@@ -132,18 +138,19 @@ impl Outcome {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Affected {
+pub struct AffectedPayment {
     pub record: Record,
-    pub names: PaymentNames,
-    pub outcome: Outcome,
-    /// Whether live reconciliation has found no money for it, so that it raises no alarm.
+    pub names: PaymentDisplayInfo,
+    pub outcome: AffectedPaymentOutcome,
+    /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
     pub is_set_aside: bool,
 }
 
-impl Affected {
-    /// Whether it keeps the incident open. A checkout that was given up needs no action.
-    pub fn is_open(&self) -> bool {
-        !(self.outcome.is_settled() || (self.is_set_aside && self.outcome.is_without_money()))
+impl AffectedPayment {
+    /// Returns true if this payment keeps the incident open. An abandoned checkout needs no action.
+    pub fn keeps_incident_open(&self) -> bool {
+        !(self.outcome.is_confirmed_by_provider()
+            || (self.is_set_aside && self.outcome.is_open_and_uncharged()))
     }
 }
 
@@ -156,55 +163,55 @@ pub struct RefundOwed {
     pub why: String,
 }
 
-/// The actions of one kind that one person made for one reason.
+/// The audit log actions of one kind that one operator took for one reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Work {
-    /// The first of these actions.
+pub struct OperatorActionGroup {
+    /// The audit log entry of the first action in the group.
     pub first: LogEntry,
     pub last_at: Instant,
     pub count: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Report {
+pub struct IncidentReport {
     pub environment: String,
     pub ticket: Option<String>,
     /// The time range of the payments that the report covers.
     pub range: Window,
     pub made_at: Instant,
     /// The affected payments, oldest first.
-    pub payments: Vec<Affected>,
-    /// The changes from shortly before the incident until the end of the report.
+    pub payments: Vec<AffectedPayment>,
+    /// The deploys and other change events from shortly before the incident until the end of the report.
     pub changes: Vec<ChangeEvent>,
-    pub work: Vec<Work>,
+    pub work: Vec<OperatorActionGroup>,
     pub refunds: Vec<RefundOwed>,
     /// Problems other than those of `payments` and `refunds`. Any of them keeps the incident open.
     pub problems: Vec<String>,
-    /// Findings of live reconciliation from before the incident. They do not keep it open.
+    /// Findings of live reconciliation from before the incident. They do not keep the incident open.
     pub earlier: Vec<String>,
     /// What the report could not cover.
     pub limits: Vec<String>,
 }
 
-impl Report {
+impl IncidentReport {
     /// Whether every affected payment was read back and agrees with the provider, and nothing is owed.
     pub fn is_closed(&self) -> bool {
-        self.open().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
+        self.open_payments().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
     }
 
-    pub fn open(&self) -> impl Iterator<Item = &Affected> {
-        self.payments.iter().filter(|one| one.is_open())
+    pub fn open_payments(&self) -> impl Iterator<Item = &AffectedPayment> {
+        self.payments.iter().filter(|one| one.keeps_incident_open())
     }
 
-    /// Returns the times at which the first and the last payment of the incident were created. A stray
-    /// payment from hours before or after it is covered, and does not move them.
-    pub fn incident(&self) -> Option<Window> {
-        let times = |is_wanted: fn(&Affected) -> bool| -> Vec<Instant> {
+    /// Returns the times at which the first and the last payment of the incident were created. A stray payment from
+    /// hours before or after the incident is included in the report, but does not affect these times.
+    pub fn incident_period(&self) -> Option<Window> {
+        let times = |is_wanted: fn(&AffectedPayment) -> bool| -> Vec<Instant> {
             let wanted = self.payments.iter().filter(|one| is_wanted(one));
             wanted.map(|one| one.record.created_at).collect()
         };
-        incident::period(
-            times(|one| !one.outcome.is_without_money()),
+        incident::find_incident_period(
+            times(|one| !one.outcome.is_open_and_uncharged()),
             &times(|_| true),
         )
     }
@@ -212,15 +219,18 @@ impl Report {
     /// Returns the time at which the last affected payment was finished, once the incident is closed.
     pub fn closed_at(&self) -> Option<Instant> {
         let changed = self.payments.iter().map(|one| one.record.changed_at);
-        let finished = self.work.iter().filter(|work| is_resume(&work.first));
+        let finished = self
+            .work
+            .iter()
+            .filter(|work| is_resume_attempt(&work.first));
         changed
             .chain(finished.map(|work| work.last_at))
             .max()
             .filter(|_| self.is_closed())
     }
 
-    pub fn by_outcome(&self) -> BTreeMap<Outcome, Share> {
-        let mut shares: BTreeMap<Outcome, Share> = BTreeMap::new();
+    pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {
+        let mut shares: BTreeMap<AffectedPaymentOutcome, PaymentTally> = BTreeMap::new();
         for one in &self.payments {
             shares.entry(one.outcome).or_default().add(&one.record);
         }
@@ -229,12 +239,12 @@ impl Report {
 }
 
 /// Whether an entry of the audit log is an attempt to finish a payment or to let the service retry it.
-pub fn is_resume(entry: &LogEntry) -> bool {
+pub fn is_resume_attempt(entry: &LogEntry) -> bool {
     ["adopt", "fail", "reverse", "not_charged", "hand_back"].contains(&entry.action.as_str())
 }
 
 /// Groups actions by person, kind, result, ticket and reason, in the order of their first occurrence.
-pub fn work_of(actions: Vec<LogEntry>) -> Vec<Work> {
+pub fn group_operator_actions(actions: Vec<LogEntry>) -> Vec<OperatorActionGroup> {
     let mut groups = BTreeMap::new();
     for entry in actions {
         let at = entry.at;
@@ -245,7 +255,7 @@ pub fn work_of(actions: Vec<LogEntry>) -> Vec<Work> {
             entry.ticket.clone(),
             entry.reason.clone(),
         );
-        let work = groups.entry(kind).or_insert(Work {
+        let work = groups.entry(kind).or_insert(OperatorActionGroup {
             first: entry,
             last_at: at,
             count: 0,
@@ -253,7 +263,7 @@ pub fn work_of(actions: Vec<LogEntry>) -> Vec<Work> {
         work.last_at = work.last_at.max(at);
         work.count += 1;
     }
-    let mut work: Vec<Work> = groups.into_values().collect();
+    let mut work: Vec<OperatorActionGroup> = groups.into_values().collect();
     work.sort_by_key(|one| one.first.id);
     work
 }

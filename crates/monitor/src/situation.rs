@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
-use crate::alarm::{self, Assessment, Normals};
-use crate::cause::{self, Group};
+use crate::alarm::{self, AlarmAssessment, AlarmThresholds};
+use crate::cause::{self, RecordsWithSameCause};
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::live::Finding;
@@ -16,18 +16,19 @@ use payments::time::Seconds;
 ///
 /// Because of the cache, every call must pass the same thresholds.
 #[derive(Debug, Clone)]
-pub struct Situation {
+pub struct AssessedSnapshot {
     snapshot: Arc<Snapshot>,
-    assessment: OnceLock<Assessment>,
+    assessment: OnceLock<AlarmAssessment>,
     unresolved: OnceLock<Vec<usize>>,
-    causes: OnceLock<Arc<[Group]>>,
-    /// The index of each record in the stuck list followed by the unknown list.
+    causes: OnceLock<Arc<[RecordsWithSameCause]>>,
+    /// The position of each record in the list of stuck records followed by the list of payments with an unknown
+    /// outcome.
     positions: OnceLock<Arc<HashMap<RecordId, usize>>>,
     /// The findings of live reconciliation about each record.
     findings: OnceLock<HashMap<RecordId, Vec<Finding>>>,
 }
 
-impl Situation {
+impl AssessedSnapshot {
     pub fn new(snapshot: Arc<Snapshot>) -> Self {
         Self {
             snapshot,
@@ -41,7 +42,7 @@ impl Situation {
 
     /// Wraps the next poll's snapshot, and reuses the cached causes if their inputs are unchanged.
     #[must_use]
-    pub fn followed_by(&self, snapshot: Arc<Snapshot>) -> Self {
+    pub fn advance_to_snapshot(&self, snapshot: Arc<Snapshot>) -> Self {
         let mut next = Self::new(snapshot);
         if cause::has_same_causes(&self.snapshot, &next.snapshot) {
             next.unresolved = self.unresolved.clone();
@@ -55,23 +56,24 @@ impl Situation {
         &self.snapshot
     }
 
-    /// Returns a record of any list.
-    pub fn record(&self, id: &RecordId) -> Option<&Record> {
+    /// Finds a record by its id in the snapshot's lists of stuck payments, payments with an unknown outcome, and open
+    /// payments that put no money at risk.
+    pub fn find_record(&self, id: &RecordId) -> Option<&Record> {
         let set_aside = &self.snapshot.details.set_aside;
-        self.polled_record(id)
+        self.find_stuck_or_unknown_record(id)
             .or_else(|| set_aside.iter().find(|record| record.id == *id))
     }
 
     /// Returns the listed open payments that put no money at risk.
-    pub fn set_aside(&self) -> Vec<&Record> {
+    pub fn listed_payments_not_at_risk(&self) -> Vec<&Record> {
         let listed = self.snapshot.details.set_aside.iter();
         listed
-            .filter(|record| self.polled_record(&record.id).is_none())
+            .filter(|record| self.find_stuck_or_unknown_record(&record.id).is_none())
             .collect()
     }
 
     /// Returns the finding of live reconciliation about a record, unless it has several.
-    pub fn only_finding(&self, id: &RecordId) -> Option<&Finding> {
+    pub fn sole_reconciliation_finding(&self, id: &RecordId) -> Option<&Finding> {
         let findings = self.findings.get_or_init(|| {
             let mut by_record: HashMap<RecordId, Vec<Finding>> = HashMap::new();
             for finding in self.snapshot.live.iter().flat_map(|one| &one.findings) {
@@ -86,7 +88,7 @@ impl Situation {
         }
     }
 
-    fn polled_record(&self, id: &RecordId) -> Option<&Record> {
+    fn find_stuck_or_unknown_record(&self, id: &RecordId) -> Option<&Record> {
         let [stuck, unknown] = [&self.snapshot.stuck, &self.snapshot.unknown]
             .map(|list| list.value().map_or(&[][..], Vec::as_slice));
         let positions = self.positions.get_or_init(|| {
@@ -102,23 +104,25 @@ impl Situation {
             .or_else(|| unknown.get(position - stuck.len()))
     }
 
-    /// Returns the alarms and the overall level.
-    pub fn assessment(&self, normals: &Normals) -> &Assessment {
+    /// Returns the snapshot's alarms and their overall severity level.
+    pub fn alarm_assessment(&self, normals: &AlarmThresholds) -> &AlarmAssessment {
         self.assessment
-            .get_or_init(|| alarm::assess(&self.snapshot, normals))
+            .get_or_init(|| alarm::compute_alarms_for_snapshot(&self.snapshot, normals))
     }
 
     /// Returns the listed records that are stuck or have an unknown outcome, without duplicates.
-    pub fn unresolved(&self, stuck_after: Seconds) -> Vec<&Record> {
+    pub fn unresolved_records(&self, stuck_after: Seconds) -> Vec<&Record> {
         let positions = self
             .unresolved
-            .get_or_init(|| cause::unresolved_positions(&self.snapshot, stuck_after));
-        cause::records_at(&self.snapshot, positions)
+            .get_or_init(|| cause::unresolved_record_positions(&self.snapshot, stuck_after));
+        cause::unresolved_records_at_positions(&self.snapshot, positions)
     }
 
     /// Returns the unresolved records grouped by cause, the largest group first.
-    pub fn causes(&self, stuck_after: Seconds) -> &[Group] {
-        self.causes
-            .get_or_init(|| cause::groups(&self.snapshot, &self.unresolved(stuck_after)).into())
+    pub fn records_by_cause(&self, stuck_after: Seconds) -> &[RecordsWithSameCause] {
+        self.causes.get_or_init(|| {
+            cause::group_records_by_cause(&self.snapshot, &self.unresolved_records(stuck_after))
+                .into()
+        })
     }
 }

@@ -11,10 +11,10 @@ use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use payments::answer::Answer;
 use payments::ids::{Key, Operator, OrderId, ProviderName, RecordId, Scope};
-use payments::live::{SetAside, Summary};
-use payments::money::{AtRisk, Count, Totals};
-use payments::names::PaymentNames;
-use payments::rates::Rates;
+use payments::live::{LiveReconciliationSummary, NoRiskPaymentCounts};
+use payments::money::{Count, MoneyAtRisk, Totals};
+use payments::names::PaymentDisplayInfo;
+use payments::rates::ResponseCountsPerMinute;
 use payments::record::Record;
 use payments::rule::RuleReport;
 use payments::settlement::Reconciliation;
@@ -114,7 +114,7 @@ pub struct ProviderHealth {
 
 /// The times of the last and the next run of the payment service's recovery worker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Recoverer {
+pub struct RecoveryWorkerStatus {
     pub last_at: Option<Instant>,
     pub last_what: Option<String>,
     pub next_at: Option<Instant>,
@@ -122,7 +122,7 @@ pub struct Recoverer {
 
 /// A client whose requests were refused with HTTP 409 or 422, with the count of each.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Offender {
+pub struct RejectedClient {
     pub scope: Scope,
     pub route: String,
     /// The idempotency key, or `None` if this row sums up several keys.
@@ -156,7 +156,7 @@ pub struct Escalation {
 /// The load that a poll put on the database. The Overview screen shows it, so that operators can
 /// see that the console is not what slows the database down.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cost {
+pub struct PollCost {
     pub queries: u32,
     /// The time that the database spent on the poll's queries, in milliseconds.
     pub millis: u64,
@@ -174,7 +174,7 @@ pub struct DataWarning {
 /// The degree to which an operator is watching a database. It determines how often the database is
 /// queried.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Attention {
+pub enum OperatorAttention {
     #[default]
     Close,
     /// The database is on the screen, but nobody has pressed a key for a while.
@@ -183,9 +183,9 @@ pub enum Attention {
     Distant,
 }
 
-impl Attention {
+impl OperatorAttention {
     /// Returns the interval between two polls, given the configured one.
-    pub fn poll_every(self, usual: Seconds) -> Seconds {
+    pub fn poll_interval(self, usual: Seconds) -> Seconds {
         if self == Self::Distant {
             usual.max(Seconds(10))
         } else {
@@ -196,11 +196,11 @@ impl Attention {
 
 /// The data that only a console needs. It is read in the background, so it can lag behind the poll.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ScreenDetails {
+pub struct ConsoleOnlySnapshotData {
     /// The newest of the payments that [`Snapshot::set_aside`] counts.
     pub set_aside: Vec<Record>,
     /// The names of the orders that the snapshot mentions.
-    pub orders: BTreeMap<OrderId, PaymentNames>,
+    pub orders: BTreeMap<OrderId, PaymentDisplayInfo>,
 }
 
 /// Everything that one poll has read from a database.
@@ -228,28 +228,28 @@ pub struct Snapshot {
     /// The total amount of all payments that are stuck or have an unknown outcome, counting each
     /// payment once. If it is `None`, only the separate sums in `signals` are known.
     #[serde(default)]
-    pub at_risk: Option<AtRisk>,
+    pub at_risk: Option<MoneyAtRisk>,
     /// The overdue open payments that put no money at risk, such as abandoned checkouts. It is
     /// `None` if live reconciliation is off.
     #[serde(default)]
-    pub set_aside: Option<SetAside>,
+    pub set_aside: Option<NoRiskPaymentCounts>,
     /// The state of live reconciliation with each provider. The mismatches also appear as
     /// violations in `rules`.
     #[serde(default)]
-    pub live: Vec<Summary>,
+    pub live: Vec<LiveReconciliationSummary>,
     /// The results of the console's background look-ups, or `None` if it makes none.
     #[serde(default)]
-    pub survey: Option<Arc<crate::survey::Survey>>,
+    pub survey: Option<Arc<crate::survey::BackgroundProviderLookups>>,
     #[serde(default)]
-    pub details: Arc<ScreenDetails>,
+    pub details: Arc<ConsoleOnlySnapshotData>,
     pub stuck: Arc<Answer<Vec<Record>>>,
     /// The oldest unresolved payments.
     pub unknown: Arc<Answer<Vec<Record>>>,
     /// The payment service's HTTP response counts for each minute of the last hour.
-    pub rates: Answer<Rates>,
+    pub rates: Answer<ResponseCountsPerMinute>,
     pub providers: Answer<Vec<ProviderHealth>>,
-    pub recoverer: Answer<Recoverer>,
-    pub offenders: Answer<Vec<Offender>>,
+    pub recoverer: Answer<RecoveryWorkerStatus>,
+    pub offenders: Answer<Vec<RejectedClient>>,
     pub changes: Answer<Vec<ChangeEvent>>,
     pub rules: Vec<RuleReport>,
     /// The most recent rows of the audit log, newest first.
@@ -262,18 +262,19 @@ pub struct Snapshot {
     /// first.
     pub resumes: Answer<Vec<ResumeRequest>>,
     /// The loaded settlement reports, and the differences (breaks) between them and the database.
-    #[serde(default = "not_asked")]
+    #[serde(default = "default_reconciliation")]
     pub reconciliation: Answer<Reconciliation>,
-    pub cost: Cost,
+    pub cost: PollCost,
 }
 
 /// Returns the default for `reconciliation`, used when a serialised snapshot lacks that field.
-fn not_asked() -> Answer<Reconciliation> {
+fn default_reconciliation() -> Answer<Reconciliation> {
     Answer::off("the settlement reports were not read")
 }
 
 impl Snapshot {
-    /// Returns the count of one signal, or `None` if the signal is disabled or could not be read.
+    /// Returns the count of one health signal, such as stuck records, or `None` if the signal is disabled or could not
+    /// be read.
     pub fn signal_count(&self, signal: Signal) -> Option<&SignalCount> {
         self.signals
             .value()?
@@ -282,24 +283,33 @@ impl Snapshot {
     }
 
     /// Returns a description and the error message of every query that failed.
-    pub fn unanswered(&self) -> Vec<(&'static str, &str)> {
+    pub fn failed_queries(&self) -> Vec<(&'static str, &str)> {
         let mut all: Vec<(&str, &str)> = [
-            ("The signal counts", self.signals.unanswered()),
-            ("The list of stuck records", self.stuck.unanswered()),
-            ("The list of unknown payments", self.unknown.unanswered()),
-            ("The responses per minute", self.rates.unanswered()),
-            ("The calls to providers", self.providers.unanswered()),
-            ("The recoverer's status", self.recoverer.unanswered()),
+            ("The signal counts", self.signals.not_known_reason()),
+            ("The list of stuck records", self.stuck.not_known_reason()),
+            (
+                "The list of unknown payments",
+                self.unknown.not_known_reason(),
+            ),
+            ("The responses per minute", self.rates.not_known_reason()),
+            ("The calls to providers", self.providers.not_known_reason()),
+            ("The recoverer's status", self.recoverer.not_known_reason()),
             (
                 "The clients that get 409 and 422",
-                self.offenders.unanswered(),
+                self.offenders.not_known_reason(),
             ),
-            ("The recent changes", self.changes.unanswered()),
-            ("The audit log", self.log.unanswered()),
-            ("The escalated records", self.escalated.unanswered()),
-            ("The approval requests", self.approvals.unanswered()),
-            ("The decisions for the service", self.resumes.unanswered()),
-            ("The settlement reports", self.reconciliation.unanswered()),
+            ("The recent changes", self.changes.not_known_reason()),
+            ("The audit log", self.log.not_known_reason()),
+            ("The escalated records", self.escalated.not_known_reason()),
+            ("The approval requests", self.approvals.not_known_reason()),
+            (
+                "The decisions for the service",
+                self.resumes.not_known_reason(),
+            ),
+            (
+                "The settlement reports",
+                self.reconciliation.not_known_reason(),
+            ),
         ]
         .into_iter()
         .filter_map(|(what, why)| Some((what, why?)))
@@ -325,12 +335,12 @@ impl Snapshot {
     }
 }
 
-/// The result of one poll.
+/// The result of one poll of the database, which is a snapshot or an error.
 #[derive(Debug, Clone)]
-pub struct Polled {
+pub struct SnapshotPollResult {
     /// The sequence number of the poll, by which an outdated result can be recognised.
     pub generation: u64,
     pub result: Result<Arc<Snapshot>, StoreError>,
-    /// The time of the next attempt, after a failure.
+    /// The time of the next attempt to poll the database, after a failure.
     pub next_try: Option<Instant>,
 }

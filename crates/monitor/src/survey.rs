@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use guard::action::next_step_label;
+use guard::action::recovery_step_short_name;
 use guard::payment_state::PaymentState;
-use guard::plan::step_of;
-use guard::record_facts::RecordFacts;
+use guard::plan::current_recovery_decision;
+use guard::record_facts::RecordWithHistory;
 use payments::ids::{RecordId, Version};
 use payments::live::Finding;
 use payments::money::Totals;
@@ -18,7 +18,7 @@ use payments::time::Instant;
 
 /// The result of looking up one version of a payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Surveyed {
+pub struct PaymentLookupSummary {
     pub id: RecordId,
     pub version: Version,
     pub at: Instant,
@@ -29,10 +29,10 @@ pub struct Surveyed {
     pub is_finishable: bool,
 }
 
-impl Surveyed {
-    /// Describes a record by its newest look-up. Returns `None` if it has none.
-    pub fn of(facts: &RecordFacts, context: &Context) -> Option<Self> {
-        let step = step_of(facts, context).step;
+impl PaymentLookupSummary {
+    /// Summarises a payment from its newest provider look-up. Returns `None` if it has not been looked up.
+    pub fn from_newest_lookup(facts: &RecordWithHistory, context: &Context) -> Option<Self> {
+        let step = current_recovery_decision(facts, context).step;
         let record = &facts.detail.record;
         let is_final = matches!(
             step,
@@ -41,21 +41,22 @@ impl Surveyed {
         Some(Self {
             id: record.id.clone(),
             version: record.version.clone(),
-            at: facts.newest_evidence()?.started_at,
-            state: PaymentState::of(facts)?,
-            next: next_step_label(&step).to_owned(),
-            is_finishable: is_final && facts.requested_retry().is_none(),
+            at: facts.newest_provider_look_up()?.started_at,
+            state: PaymentState::from_newest_look_up(facts)?,
+            next: recovery_step_short_name(&step).to_owned(),
+            is_finishable: is_final && facts.open_resume_request().is_none(),
         })
     }
 
-    /// Whether the next step is to wait and look it up again.
-    pub fn must_wait(&self) -> bool {
+    /// Returns true if the next recovery step is to wait and then look the payment up at the provider again.
+    pub fn is_next_step_wait(&self) -> bool {
         self.next == "wait"
     }
 
-    /// Describes a record by its only finding of live reconciliation, until it is looked up itself.
-    pub fn of_finding(record: &Record, finding: &Finding) -> Option<Self> {
-        let state = PaymentState::of_finding(finding.kind)?;
+    /// Summarises a record from the only finding that live reconciliation has about it. This is used until the record
+    /// itself is looked up.
+    pub fn from_reconciliation_finding(record: &Record, finding: &Finding) -> Option<Self> {
+        let state = PaymentState::from_finding_kind(finding.kind)?;
         let is_finishable = state == PaymentState::Charged && finding.money == record.money;
         Some(Self {
             id: record.id.clone(),
@@ -70,19 +71,19 @@ impl Surveyed {
 
 /// The background look-ups of the open payments.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Survey {
+pub struct BackgroundProviderLookups {
     /// The results, sorted by id.
-    results: Vec<Surveyed>,
+    results: Vec<PaymentLookupSummary>,
 }
 
-impl Survey {
-    pub fn new(mut results: Vec<Surveyed>) -> Self {
+impl BackgroundProviderLookups {
+    pub fn new(mut results: Vec<PaymentLookupSummary>) -> Self {
         results.sort_by(|one, other| one.id.cmp(&other.id));
         Self { results }
     }
 
-    /// Returns the result for a record, unless the record has changed since.
-    pub fn of(&self, record: &Record) -> Option<&Surveyed> {
+    /// Returns the result of the background provider look-up for a record, unless the record has changed since.
+    pub fn result_for_record(&self, record: &Record) -> Option<&PaymentLookupSummary> {
         let position = self.results.binary_search_by(|one| one.id.cmp(&record.id));
         let found = self.results.get(position.ok()?)?;
         (found.version == record.version).then_some(found)
@@ -91,12 +92,12 @@ impl Survey {
 
 /// A number of payments and their total amount.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Share {
+pub struct PaymentTally {
     pub count: usize,
     pub money: Totals,
 }
 
-impl Share {
+impl PaymentTally {
     pub fn add(&mut self, record: &Record) {
         self.count += 1;
         if let Some(money) = &record.money {
@@ -107,18 +108,18 @@ impl Share {
 
 /// The open payments, grouped by their state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Split {
-    pub shares: BTreeMap<PaymentState, Share>,
-    /// The stuck payments whose state nobody has found out yet.
-    pub unasked: Share,
-    /// The number of payments that one plan can resume, by the short name of their step.
+pub struct PaymentStateBreakdown {
+    pub shares: BTreeMap<PaymentState, PaymentTally>,
+    /// The stuck payments whose state at the provider nobody has found out yet.
+    pub unasked: PaymentTally,
+    /// The number of payments that one plan can resume, by the short name of their recovery step.
     pub finishable: BTreeMap<String, usize>,
     /// The number of counted payments that put no money at risk.
     pub without_risk: usize,
 }
 
-impl Split {
-    pub fn add(&mut self, record: &Record, result: Option<&Surveyed>) {
+impl PaymentStateBreakdown {
+    pub fn add(&mut self, record: &Record, result: Option<&PaymentLookupSummary>) {
         let Some(result) = result else {
             return self.unasked.add(record);
         };

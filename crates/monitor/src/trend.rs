@@ -7,23 +7,23 @@ use std::collections::VecDeque;
 
 use payments::time::{Instant, Seconds};
 
-/// The period for which samples are kept.
-const WINDOW: Seconds = Seconds(600);
+/// The period for which the sampled counts of a health signal are kept.
+const SAMPLE_RETENTION: Seconds = Seconds(600);
 
 /// The counts of one signal, such as stuck records, over the last ten minutes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct History {
+pub struct SignalCountHistory {
     samples: VecDeque<(Instant, u64)>,
 }
 
-impl History {
-    /// Adds a sample. A sample that is not newer than the previous one is ignored.
+impl SignalCountHistory {
+    /// Adds a sampled count to the history. A sample that is not newer than the previous one is ignored.
     pub fn push(&mut self, at: Instant, value: u64) {
         if self.samples.back().is_some_and(|(last, _)| *last >= at) {
             return;
         }
         self.samples.push_back((at, value));
-        let oldest = WINDOW.before(at);
+        let oldest = SAMPLE_RETENTION.before(at);
         while self
             .samples
             .front()
@@ -33,8 +33,8 @@ impl History {
         }
     }
 
-    /// Takes payments out of all samples, because they turned out never to have been at risk.
-    pub fn discount(&mut self, count: u64) {
+    /// Subtracts a number of payments from every sample, because those payments turned out never to have been at risk.
+    pub fn subtract_from_all_samples(&mut self, count: u64) {
         for (_, value) in &mut self.samples {
             *value = value.saturating_sub(count);
         }
@@ -42,7 +42,7 @@ impl History {
 
     /// Returns the time and the value of the peak of the last ten minutes, if the current value is
     /// lower.
-    pub fn fell_from(&self) -> Option<(Instant, u64)> {
+    pub fn peak_if_falling(&self) -> Option<(Instant, u64)> {
         let (_, now) = self.samples.back()?;
         self.samples
             .iter()
@@ -59,23 +59,23 @@ mod tests {
     #[test]
     fn payments_that_were_never_at_risk_are_no_fall() {
         let at = |second| chrono::DateTime::from_timestamp(second, 0).unwrap();
-        let mut history = History::default();
+        let mut history = SignalCountHistory::default();
         history.push(at(0), 400);
-        history.discount(35);
+        history.subtract_from_all_samples(35);
         history.push(at(10), 365);
-        assert_eq!(history.fell_from(), None);
+        assert_eq!(history.peak_if_falling(), None);
     }
 
     #[test]
     fn a_fall_is_reported_from_its_peak() {
         let at = |second| chrono::DateTime::from_timestamp(second, 0).unwrap();
-        let mut history = History::default();
+        let mut history = SignalCountHistory::default();
         for (second, value) in [(0, 0), (10, 6), (20, 6), (30, 1)] {
             history.push(at(second), value);
         }
-        assert_eq!(history.fell_from(), Some((at(20), 6)));
+        assert_eq!(history.peak_if_falling(), Some((at(20), 6)));
         history.push(at(40), 7);
-        assert_eq!(history.fell_from(), None);
+        assert_eq!(history.peak_if_falling(), None);
         history.push(at(700), 7);
         assert_eq!(history.samples.len(), 1, "older than ten minutes");
     }

@@ -41,7 +41,7 @@ impl<T> Answer<T> {
         Self::Off { why: why.into() }
     }
 
-    /// Converts a known value, and keeps the reason where there is none.
+    /// Converts the query's value if it is known, and otherwise keeps the reason why there is no value.
     pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Answer<U> {
         match self {
             Self::Known { value, at } => Answer::known(convert(value), at),
@@ -57,16 +57,17 @@ impl<T> Answer<T> {
         }
     }
 
-    /// Returns the reason why there is no value, or `None` if there is one.
-    pub fn why_not(&self) -> Option<&str> {
+    /// Returns the reason why the query has no value, or `None` if it has one.
+    pub fn missing_value_reason(&self) -> Option<&str> {
         match self {
             Self::Known { .. } => None,
             Self::NotKnown { why } | Self::Off { why } => Some(why),
         }
     }
 
-    /// Returns the reason why the value is not known. A query that is off returns `None`.
-    pub fn unanswered(&self) -> Option<&str> {
+    /// Returns the reason why the query's value is not known. A query that is off, because the schema lacks what it
+    /// needs, returns `None`.
+    pub fn not_known_reason(&self) -> Option<&str> {
         match self {
             Self::Known { .. } | Self::Off { .. } => None,
             Self::NotKnown { why } => Some(why),

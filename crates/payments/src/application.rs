@@ -12,32 +12,32 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Observed;
-use crate::live::key_text;
+use crate::live::join_length_prefixed;
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
 use crate::recovery::Step;
-use crate::terms::Finisher;
+use crate::terms::ResumeExecutor;
 
-pub use command::{CommandEnd, CommandLine, CommandTemplate, NotRunnable};
-pub use event::{ChargeEvent, EventId};
-use template::Values;
-pub use template::{Part, Placeholder, Template, UnknownPlaceholder};
+pub use command::{CommandLine, CommandNotRunnable, FinishCommandOutcome, FinishCommandTemplate};
+pub use event::{ResendableWebhookEvent, WebhookEventIdLookup};
+use template::PlaceholderValues;
+pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
 
 /// The keys of `[finish]` that describe the application's step.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Application {
+pub struct FinishViaApplicationConfig {
     /// The type of the provider's event that makes the application record a payment.
     pub event: Option<String>,
     pub step: Option<Template>,
     /// Replaces `event` and `step` for a payment that stores no provider id.
     pub step_without_ref: Option<Template>,
-    pub command: Option<CommandTemplate>,
+    pub command: Option<FinishCommandTemplate>,
 }
 
 /// The values of an operation's rows that only the application's step needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct StepFacts {
+pub struct FinishTemplateRowValues {
     pub order_code: Option<String>,
     /// `None` where `orders.paid` is not mapped or the order has no row.
     pub is_order_paid: Option<bool>,
@@ -45,60 +45,60 @@ pub struct StepFacts {
     pub columns: BTreeMap<String, Option<String>>,
 }
 
-/// The application's step for one operation, with its ids filled in.
+/// The instructions for finishing one payment through the team's application, with its ids filled in.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Instruction {
+pub struct FinishViaAppInstruction {
     /// The instructions for the operator, in complete sentences. Empty if only a command is
     /// declared.
     pub sentences: Vec<String>,
-    /// The event to send again.
-    pub event: Option<ChargeEvent>,
-    /// The command that a resume runs.
+    /// The provider's webhook event that has to be sent to the application again.
+    pub event: Option<ResendableWebhookEvent>,
+    /// The team's command that is run when the payment is resumed.
     pub command: Option<CommandLine>,
-    /// The reason why the declared command cannot be run for this operation.
-    pub not_runnable: Option<NotRunnable>,
+    /// The reason why the command configured in `[finish]` cannot be run for this payment.
+    pub not_runnable: Option<CommandNotRunnable>,
 }
 
-/// Whether the rows show a payment as paid.
+/// Whether the rows in our database show a payment as paid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Agreement {
+pub enum RecordedPaidState {
     PaymentAndOrder,
-    /// The payment has succeeded, and the mapping does not say when an order is paid.
+    /// The payment has succeeded, and the table mapping does not say when an order is paid.
     PaymentAlone,
     OrderNotPaid,
     PaymentNotPaid,
 }
 
-impl Application {
-    /// The columns that its texts name with `{payment.COLUMN}`.
-    pub fn columns(&self) -> impl Iterator<Item = &str> {
-        self.templates().flat_map(Template::columns)
+impl FinishViaApplicationConfig {
+    /// Returns the payment columns that the templates in `[finish]` refer to with `{payment.COLUMN}`.
+    pub fn referenced_payment_columns(&self) -> impl Iterator<Item = &str> {
+        self.templates().flat_map(Template::referenced_columns)
     }
 
-    /// Whether the step names an event, which the provider then has to be asked for.
-    pub fn needs_event(&self) -> bool {
-        let event = Part::Value(Placeholder::Event);
+    /// Whether the `[finish]` configuration refers to a webhook event, which the provider then has to be asked for.
+    pub fn needs_webhook_event(&self) -> bool {
+        let event = TemplatePart::Value(Placeholder::Event);
         self.event.is_some() || self.templates().any(|text| text.0.contains(&event))
     }
 
-    /// A text that changes whenever the step does. It goes into a plan's hash.
-    pub fn identity(&self) -> String {
+    /// Returns a text that changes whenever this `[finish]` configuration does. It goes into a plan's hash.
+    pub fn fingerprint_text(&self) -> String {
         let text = |template: &Template| {
             let parts = template.0.iter().map(|part| match part {
-                Part::Text(text) => key_text(["text", text]),
-                Part::Value(name) => key_text(["value", &name.to_string()]),
+                TemplatePart::Text(text) => join_length_prefixed(["text", text]),
+                TemplatePart::Value(name) => join_length_prefixed(["value", &name.to_string()]),
             });
-            key_text(parts)
+            join_length_prefixed(parts)
         };
         let command = self.command.iter().flat_map(|command| {
             let head = [command.program.clone(), command.timeout.0.to_string()];
             head.into_iter().chain(command.arguments.iter().map(text))
         });
-        key_text([
-            key_text(&self.event),
-            key_text(self.step.iter().map(text)),
-            key_text(self.step_without_ref.iter().map(text)),
-            key_text(command),
+        join_length_prefixed([
+            join_length_prefixed(&self.event),
+            join_length_prefixed(self.step.iter().map(text)),
+            join_length_prefixed(self.step_without_ref.iter().map(text)),
+            join_length_prefixed(command),
         ])
     }
 
@@ -109,20 +109,20 @@ impl Application {
     }
 }
 
-impl StepFacts {
+impl FinishTemplateRowValues {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 }
 
-impl Instruction {
-    /// Returns the application's step for a step of the recovery table, if the application has one to take.
-    pub fn for_step(detail: &RecordDetail, step: &Step) -> Option<Self> {
+impl FinishViaAppInstruction {
+    /// Returns what the team's application has to do for a recovery step, if anything.
+    pub fn for_recovery_step(detail: &RecordDetail, step: &Step) -> Option<Self> {
         match step {
-            Step::Adopt { charge } => Self::to_record(detail, charge),
+            Step::Adopt { charge } => Self::for_recording_charge(detail, charge),
             Step::FinishAsFailed { .. }
             | Step::FinishAsReversed { .. }
-            | Step::FinishAsNotCharged => Self::to_fail(detail),
+            | Step::FinishAsNotCharged => Self::for_failing_payment(detail),
             Step::LetRetry
             | Step::LookUpFirst { .. }
             | Step::Wait { .. }
@@ -131,18 +131,21 @@ impl Instruction {
         }
     }
 
-    /// Returns the step that makes the application record `charge` as paid.
-    pub fn to_record(detail: &RecordDetail, charge: &Observed) -> Option<Self> {
-        if detail.terms.adopt != Finisher::Service {
+    /// Returns the instructions that make the team's application record `charge` as paid.
+    pub fn for_recording_charge(detail: &RecordDetail, charge: &Observed) -> Option<Self> {
+        if detail.terms.adopt != ResumeExecutor::Service {
             return None;
         }
         let Some(application) = &detail.terms.application else {
-            return Self::by_default(charge);
+            return Self::suggest_resending_event(charge);
         };
-        let values = Values { detail, charge };
-        let mut instruction = Self::of_texts(application, values);
+        let values = PlaceholderValues { detail, charge };
+        let mut instruction = Self::from_configured_texts(application, values);
         let command = application.command.as_ref();
-        match command.map(|command| command.fill(values)).transpose() {
+        match command
+            .map(|command| command.fill_placeholders(values))
+            .transpose()
+        {
             Ok(command) => instruction.command = command,
             Err(why) => {
                 let sentence = format!("The command in [finish] cannot be run: {why}.");
@@ -153,11 +156,11 @@ impl Instruction {
         Some(instruction)
     }
 
-    /// Returns the step that ends a payment without money, where the mapping declares an application.
-    pub fn to_fail(detail: &RecordDetail) -> Option<Self> {
+    /// Returns the instructions for ending a payment that took no money, if the table mapping declares an application.
+    pub fn for_failing_payment(detail: &RecordDetail) -> Option<Self> {
         let terms = &detail.terms;
         let sentence = "Cancel the payment in your application, not in its database.";
-        (terms.application.is_some() && terms.fail == Finisher::Service).then(|| Self {
+        (terms.application.is_some() && terms.fail == ResumeExecutor::Service).then(|| Self {
             sentences: vec![sentence.to_owned()],
             event: None,
             command: None,
@@ -165,8 +168,8 @@ impl Instruction {
         })
     }
 
-    /// Returns the heading for the instructions. If there is a command, it presents them as an
-    /// alternative, so that nobody takes the step twice.
+    /// Returns the heading for the instructions. If there is a command, the heading presents them as an alternative, so
+    /// that nobody finishes the payment twice.
     pub fn heading(&self) -> &'static str {
         if self.command.is_some() {
             "OR MANUALLY"
@@ -175,8 +178,8 @@ impl Instruction {
         }
     }
 
-    /// The whole step as one text, for a reader who has no plan that shows the command.
-    pub fn text(&self) -> String {
+    /// Returns the whole instruction as one text, including the command, for places where no plan shows that command.
+    pub fn full_text(&self) -> String {
         let command = self.command.iter();
         let command = command
             .map(|command| format!("Resuming the payment does this for you by running: {command}"));
@@ -184,12 +187,13 @@ impl Instruction {
         all.join(" ")
     }
 
-    /// The mapping does not say how the service learns of a payment, so the event is only suggested.
-    fn by_default(charge: &Observed) -> Option<Self> {
+    /// Builds an instruction that only suggests resending the charge's webhook event. It is used when the table mapping
+    /// does not say how the service learns of a payment.
+    fn suggest_resending_event(charge: &Observed) -> Option<Self> {
         let event = charge.details.event.clone()?;
         let sentence = format!(
             "If your service records payments from webhooks, send {}",
-            event.resend_text(&charge.provider_ref)
+            event.resend_instructions(&charge.provider_ref)
         );
         Some(Self {
             sentences: vec![sentence],
@@ -199,8 +203,11 @@ impl Instruction {
         })
     }
 
-    fn of_texts(application: &Application, values: Values<'_>) -> Self {
-        let Values { detail, charge } = values;
+    fn from_configured_texts(
+        application: &FinishViaApplicationConfig,
+        values: PlaceholderValues<'_>,
+    ) -> Self {
+        let PlaceholderValues { detail, charge } = values;
         let stores_no_ref = detail.record.provider_ref.is_none();
         let (kind, text) = match &application.step_without_ref {
             Some(text) if stores_no_ref => (None, Some(text)),
@@ -209,13 +216,15 @@ impl Instruction {
         let event = kind.map(|kind| {
             let found = charge.details.event.clone();
             let found = found.filter(|event| event.kind == *kind);
-            found.unwrap_or_else(|| ChargeEvent::not_searched(kind))
+            found.unwrap_or_else(|| ResendableWebhookEvent::with_unknown_id(kind))
         });
         let resend = event
             .iter()
-            .map(|event| format!("Send {}", event.resend_text(&charge.provider_ref)));
+            .map(|event| format!("Send {}", event.resend_instructions(&charge.provider_ref)));
         Self {
-            sentences: resend.chain(text.map(|text| text.show(values))).collect(),
+            sentences: resend
+                .chain(text.map(|text| text.fill_for_display(values)))
+                .collect(),
             event,
             command: None,
             not_runnable: None,
@@ -223,8 +232,8 @@ impl Instruction {
     }
 }
 
-impl Agreement {
-    pub fn of(detail: &RecordDetail) -> Self {
+impl RecordedPaidState {
+    pub fn from_record_detail(detail: &RecordDetail) -> Self {
         // Without a payment row, the record's stored response decides.
         let is_record_paid = detail.record.status == RecordStatus::Done
             && detail
@@ -242,11 +251,11 @@ impl Agreement {
         }
     }
 
-    pub fn holds(self) -> bool {
+    pub fn is_recorded_as_paid(self) -> bool {
         matches!(self, Self::PaymentAndOrder | Self::PaymentAlone)
     }
 
-    pub fn sentence(self) -> &'static str {
+    pub fn describe(self) -> &'static str {
         match self {
             Self::PaymentAndOrder => "The payment has succeeded and its order is paid.",
             Self::PaymentAlone => "The payment has succeeded.",

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::evidence::{Absence, Evidence, LookupOutcome, LookupStep, Mode};
 use super::links::Links;
-pub use super::links::learn_link;
+pub use super::links::detect_field_holding_our_id;
 use super::time::{Instant, Seconds};
 
 /// The result of calibration, which decides whether an empty response can be trusted.
@@ -31,7 +31,7 @@ pub enum Calibration {
 
 /// The result of one calibration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CalibrationReport {
+pub struct ProviderCalibrationReport {
     /// The database whose payments were sampled, as its store names it.
     pub database: String,
     pub at: Instant,
@@ -52,10 +52,10 @@ pub struct CalibrationReport {
     pub locations: BTreeSet<String>,
 }
 
-impl CalibrationReport {
-    /// Whether the report is still valid. A success lasts a day. Other results last a minute,
-    /// because an outage may end or the first payment may arrive.
-    pub fn is_current(&self, now: Instant) -> bool {
+impl ProviderCalibrationReport {
+    /// Whether the result of the calibration (a test search for known paid payments) is still valid. A success lasts a
+    /// day. Other results last a minute, because an outage may end or the first payment may arrive.
+    pub fn is_still_valid(&self, now: Instant) -> bool {
         let life = match self.calibration {
             Calibration::Confirmed => Seconds(86_400),
             Calibration::NoPaidRows | Calibration::Failed { .. } => Seconds(60),
@@ -64,8 +64,9 @@ impl CalibrationReport {
     }
 }
 
-/// The name of the step that records the calibration in a look-up.
-const STEP: &str = "calibration";
+/// The name of the step in a provider look-up that records the calibration, which is a test search for known paid
+/// payments.
+const CALIBRATION_STEP_NAME: &str = "calibration";
 
 impl Calibration {
     pub fn describe(&self) -> &str {
@@ -80,12 +81,14 @@ impl Calibration {
 }
 
 impl Evidence {
-    /// The calibration under which the look-up was made. Look-ups of earlier releases, and those from reports, have none.
+    /// Returns the result of the calibration (a test search for known paid payments) under which the provider look-up
+    /// was made. Look-ups of earlier releases, and those from reports, have none.
     pub fn calibration(&self) -> Option<Calibration> {
         self.steps.iter().find_map(|step| step.calibration.clone())
     }
 
-    /// Records the calibration. After a failed one, the look-up can have missed any charge.
+    /// Records the result of the calibration (a test search for known paid payments) in the provider look-up's
+    /// evidence. If the calibration failed, the look-up may have missed any charge.
     #[must_use]
     pub fn with_calibration(mut self, calibration: Calibration) -> Self {
         if let Calibration::Failed { why: reason } = &calibration {
@@ -102,7 +105,7 @@ impl Evidence {
             }
         }
         self.steps.push(LookupStep {
-            asked: STEP.to_owned(),
+            asked: CALIBRATION_STEP_NAME.to_owned(),
             answered: calibration.describe().to_owned(),
             calibration: Some(calibration),
             ..LookupStep::default()

@@ -35,7 +35,7 @@ impl EnvironmentKind {
         self.into()
     }
 
-    pub fn band(self) -> &'static str {
+    pub fn banner_label(self) -> &'static str {
         match self {
             Self::Production => "PROD",
             Self::Staging => "STAGING",
@@ -63,8 +63,8 @@ impl fmt::Display for Environment {
 
 impl Environment {
     /// Returns the kind, followed by the name if that adds anything: `PROD`, `PROD eu`.
-    pub fn badge(&self) -> String {
-        let kind = self.kind.band();
+    pub fn banner_text(&self) -> String {
+        let kind = self.kind.banner_label();
         if self.name.eq_ignore_ascii_case(kind) {
             kind.to_owned()
         } else {

@@ -20,14 +20,15 @@ mod proof;
 pub mod reported;
 mod unknown_id;
 
-pub use attribution::Named;
+pub use attribution::LinkedRowIds;
 pub use details::{
-    ChargeDetails, DisputeState, FoundBy, Refund, RefundState, RefundVisibility, StoredBy,
+    ChargeDetails, ChargeMatchBasis, DisputeState, Refund, RefundState, RefundVisibility,
+    RowStoringChargeId,
 };
 pub use owner::ChargeOwner;
-pub(crate) use proof::ProofSource;
-pub use proof::{AbsenceProof, OrderLife, OrderSearch};
-pub use unknown_id::UnknownId;
+pub(crate) use proof::AbsenceProofSource;
+pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
+pub use unknown_id::UnknownIdReason;
 
 /// The provider-neutral state of a charge, as the recovery table uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::VariantArray)]
@@ -55,8 +56,8 @@ pub enum Class {
 }
 
 impl Class {
-    /// Whether the charge moved money at some time.
-    pub fn moved_money(self) -> bool {
+    /// Whether a charge in this state has moved money at some time.
+    pub fn has_ever_moved_money(self) -> bool {
         match self {
             Self::Succeeded
             | Self::Reversed
@@ -96,7 +97,7 @@ pub enum Mode {
 }
 
 impl From<bool> for Mode {
-    /// Providers say `livemode: true` or `false`.
+    /// Converts a provider's `livemode` flag: `true` is live mode, and `false` is test mode.
     fn from(live: bool) -> Self {
         if live { Self::Live } else { Self::Test }
     }
@@ -127,7 +128,7 @@ pub struct Observed {
     /// The provider's own status word or, for a declined charge that has one, its decline code.
     pub raw: String,
     #[serde(flatten)]
-    pub money: ObservedMoney,
+    pub money: ChargeAmounts,
     pub created_at: Option<Instant>,
     #[serde(rename = "live")]
     pub mode: Option<Mode>,
@@ -137,7 +138,7 @@ pub struct Observed {
 
 /// The amounts of a charge, in minor units of one currency.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ObservedMoney {
+pub struct ChargeAmounts {
     pub amount: i64,
     /// The captured amount, if the provider reports it.
     pub captured: Option<i64>,
@@ -151,18 +152,18 @@ impl Observed {
         Money::new(self.money.amount, &self.money.currency)
     }
 
-    /// Whether this is the charge's main id or one of its aliases.
-    pub fn is(&self, name: &ProviderRef) -> bool {
+    /// Returns true if the given id is the charge's main id or one of its aliases.
+    pub fn is_known_by_id(&self, name: &ProviderRef) -> bool {
         self.provider_ref == *name || self.aliases.contains(name)
     }
 
-    /// Whether both describe the same charge, possibly at different times.
+    /// Whether both values describe the same charge, possibly as it was read at different times.
     pub fn is_same_charge(&self, other: &Self) -> bool {
         let names_one_charge = |alias: &&ProviderRef| {
             **alias == self.provider_ref || !other.details.checkouts.contains(alias)
         };
         let mut aliases = other.aliases.iter().filter(names_one_charge);
-        self.is(&other.provider_ref) || aliases.any(|alias| self.is(alias))
+        self.is_known_by_id(&other.provider_ref) || aliases.any(|alias| self.is_known_by_id(alias))
     }
 }
 
@@ -198,7 +199,7 @@ impl LookupOutcome {
     /// Returns the label that is shown on screen and stored in the audit log.
     pub fn as_str(&self) -> &'static str {
         match self {
-            Self::Found { .. } => match self.deciding_charges().as_slice() {
+            Self::Found { .. } => match self.charges_relevant_to_recovery().as_slice() {
                 [one] => one.class.as_str(),
                 [] => "NOT FOUND",
                 [..] => "SEVERAL CHARGES",
@@ -221,10 +222,10 @@ pub enum Absence {
     MayHaveMissed,
 }
 
-/// The prefixes of a step that read a report or an event instead of asking the provider. The
-/// installed SQL functions compare them too.
-pub const IN_REPORTS: &str = "settlement report";
-pub const IN_EVENTS: &str = "verified event";
+/// The prefix of a step in a provider look-up that read a settlement report instead of asking the provider. The next
+/// constant is the prefix for webhook events. The installed SQL functions also compare against both.
+pub const SETTLEMENT_LOOKUP_STEP_PREFIX: &str = "settlement report";
+pub const WEBHOOK_LOOKUP_STEP_PREFIX: &str = "verified event";
 
 /// One look-up: who made it, at which provider, when, and with what result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -245,20 +246,22 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Returns a sentence that says who disputed the look-up and why.
-    pub fn dispute(&self) -> Option<String> {
+    /// Returns a sentence that says which operator disputed the result of the provider look-up, and why.
+    pub fn describe_operator_objection(&self) -> Option<String> {
         let why = self.disputed.as_ref()?.trim_end_matches('.');
         Some(format!(
             "The look-up at {} is disputed by {why}.",
-            time::clock(self.started_at)
+            time::format_time_of_day(self.started_at)
         ))
     }
 
-    /// Whether settlement reports or events took the place of a look-up: the provider itself was not asked.
-    pub fn is_from_reports(&self) -> bool {
-        self.steps
-            .iter()
-            .any(|step| step.asked.starts_with(IN_REPORTS) || step.asked.starts_with(IN_EVENTS))
+    /// Whether settlement reports or webhook events took the place of a provider look-up, so that the provider itself
+    /// was not asked.
+    pub fn is_from_settlement_or_webhooks(&self) -> bool {
+        self.steps.iter().any(|step| {
+            step.asked.starts_with(SETTLEMENT_LOOKUP_STEP_PREFIX)
+                || step.asked.starts_with(WEBHOOK_LOOKUP_STEP_PREFIX)
+        })
     }
 
     pub fn charges(&self) -> &[Observed] {
@@ -289,7 +292,7 @@ pub struct LookupStep {
     pub calibration: Option<Calibration>,
     /// Set only on the step that records how far the order's charges were searched for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub order_search: Option<OrderSearch>,
+    pub order_search: Option<OrderChargeSearchCoverage>,
 }
 
 impl fmt::Display for Class {

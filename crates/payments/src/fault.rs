@@ -1,11 +1,11 @@
 //! Fault injection: lets a test pause an action before, during or after each await.
 //!
 //! Every await between an armed plan and its result goes through [`step`]. A debug build can
-//! install a hook with [`watch`], which is called at each of these points and decides when to
+//! install a hook with [`set_fault_injection_hook`], which is called at each of these points and decides when to
 //! continue. Release builds have no hook, and [`step`] returns its future unchanged.
 
 #[cfg(debug_assertions)]
-pub use watched::{Hook, Moment, step, watch};
+pub use watched::{PauseHook, PausePoint, set_fault_injection_hook, step};
 
 /// Returns `work` unchanged, because release builds have no fault injection.
 #[cfg(not(debug_assertions))]
@@ -21,10 +21,10 @@ mod watched {
     use std::sync::OnceLock;
     use std::task::Poll;
 
-    /// A point in time relative to one await.
+    /// The point, relative to one await, at which a fault-injection test can pause an action.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-    pub enum Moment {
-        /// The step has not started.
+    pub enum PausePoint {
+        /// The awaited operation has not started.
         Before,
         /// A statement was sent, and its response has not been read.
         UnderWay,
@@ -32,7 +32,7 @@ mod watched {
         After,
     }
 
-    impl Moment {
+    impl PausePoint {
         pub fn as_str(self) -> &'static str {
             match self {
                 Self::Before => "before",
@@ -44,17 +44,18 @@ mod watched {
 
     /// A function that is called at every pause point. The action continues when the returned
     /// future completes, or at once for `None`.
-    pub type Hook = fn(Moment, &str, &str) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>>;
+    pub type PauseHook =
+        fn(PausePoint, &str, &str) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>>;
 
-    static HOOK: OnceLock<Hook> = OnceLock::new();
+    static PAUSE_HOOK: OnceLock<PauseHook> = OnceLock::new();
 
-    /// Installs the hook for this process. Later calls are ignored.
-    pub fn watch(hook: Hook) {
-        HOOK.get_or_init(|| hook);
+    /// Installs the fault-injection pause hook for this process. Later calls are ignored.
+    pub fn set_fault_injection_hook(hook: PauseHook) {
+        PAUSE_HOOK.get_or_init(|| hook);
     }
 
-    async fn pass(moment: Moment, what: &str, about: &str) {
-        if let Some(pause) = HOOK.get().and_then(|hook| hook(moment, what, about)) {
+    async fn run_pause_hook(moment: PausePoint, what: &str, about: &str) {
+        if let Some(pause) = PAUSE_HOOK.get().and_then(|hook| hook(moment, what, about)) {
             pause.await;
         }
     }
@@ -62,20 +63,20 @@ mod watched {
     /// Awaits `work`, and lets a test pause it. `what` is the kind of step, and `about` names the
     /// file or call.
     pub async fn step<F: Future>(what: &'static str, about: &str, work: F) -> F::Output {
-        if HOOK.get().is_none() {
+        if PAUSE_HOOK.get().is_none() {
             return work.await;
         }
-        pass(Moment::Before, what, about).await;
+        run_pause_hook(PausePoint::Before, what, about).await;
         let mut work = pin!(work);
         let begun = poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await;
         let answer = match begun {
             Poll::Ready(answer) => answer,
             Poll::Pending => {
-                pass(Moment::UnderWay, what, about).await;
+                run_pause_hook(PausePoint::UnderWay, what, about).await;
                 work.await
             }
         };
-        pass(Moment::After, what, about).await;
+        run_pause_hook(PausePoint::After, what, about).await;
         answer
     }
 }

@@ -20,7 +20,7 @@ macro_rules! text_id {
                 Self(text.into().into())
             }
 
-            /// Returns the full text.
+            /// Returns the full text of the identifier.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -35,53 +35,53 @@ macro_rules! text_id {
 }
 
 text_id! {
-    /// The namespace of a key: tenant, user or client.
+    /// The namespace of an idempotency key: a tenant, a user or a client.
     Scope;
     /// The client's id for one business operation. Unique within a [`Scope`], never globally.
     Key;
     /// The order a payment is for.
     OrderId;
-    /// One payment of ours.
+    /// The id of one payment in our database.
     PaymentId;
     /// The provider's id for a charge.
     ProviderRef;
-    /// The key the provider is sent: identical on every retry and recovery.
+    /// The idempotency key that is sent to the provider. It is identical on every retry and recovery.
     ProviderKey;
     /// The account at the provider that holds a charge, such as a connected account of Stripe Connect.
     ProviderAccount;
     /// The name of a provider as the service writes it.
     ProviderName;
-    /// The holder of a lease: a pod, the recoverer, or an operator (`operator:NAME`).
+    /// The holder of an idempotency record's lease: a pod, the recovery worker, or an operator (`operator:NAME`).
     Holder;
     /// The person at the console.
     Operator;
-    /// The SHA-256 of the record and payment rows. A plan is valid for one version only.
+    /// The SHA-256 of the idempotency record and its payment rows. A plan is valid for one version only.
     Version;
     /// The SHA-256 of everything that a plan depends on.
     PlanHash;
 }
 
 /// Returns a prefix of a hash that is short enough to compare by eye.
-fn short(hash: &str) -> String {
+fn short_hash_prefix(hash: &str) -> String {
     hash.chars().take(6).collect()
 }
 
 impl Version {
-    pub fn short(&self) -> String {
-        short(&self.0)
+    pub fn short_version_hash(&self) -> String {
+        short_hash_prefix(&self.0)
     }
 }
 
 impl PlanHash {
-    pub fn short(&self) -> String {
-        short(&self.0)
+    pub fn short_plan_hash(&self) -> String {
+        short_hash_prefix(&self.0)
     }
 }
 
 impl Key {
-    /// The last six letters or digits, in order: the part of the key a person types.
-    /// `None` when the key has none.
-    pub fn tail(&self) -> Option<String> {
+    /// Returns the last six letters or digits of the idempotency key, in order, which an operator types to confirm an
+    /// action. Returns `None` if the key has none.
+    pub fn confirmation_suffix(&self) -> Option<String> {
         let mut tail: Vec<char> = self
             .0
             .chars()
@@ -100,12 +100,12 @@ impl Key {
 
 impl Holder {
     /// Returns the lease holder for an operator's hold. The prefix distinguishes it from a pod.
-    pub fn of_operator(operator: &Operator) -> Self {
+    pub fn for_operator(operator: &Operator) -> Self {
         Self::new(format!("operator:{operator}"))
     }
 
-    /// Whether a person holds the lease.
-    pub fn is_person(&self) -> bool {
+    /// Whether an operator holds the lease.
+    pub fn is_operator(&self) -> bool {
         self.0.starts_with("operator:")
     }
 }
@@ -118,7 +118,7 @@ pub struct RecordId {
 }
 
 impl RecordId {
-    /// Creates an id from a scope and a key.
+    /// Creates the id of an idempotency record from a scope and an idempotency key.
     pub fn new(scope: impl Into<String>, key: impl Into<String>) -> Self {
         Self {
             scope: Scope::new(scope),
@@ -156,15 +156,15 @@ macro_rules! number_id {
 }
 
 number_id! {
-    /// The number of times that the lease has been taken. It is the fencing token of the final
+    /// The number of times that an idempotency record's lease has been taken. It is the fencing token of the final
     /// write.
     Attempt: "";
-    /// One row of the audit log.
+    /// The id of a row of the audit log.
     LogId: "au_";
-    /// One request for approval.
+    /// The id of a request for approval.
     ApprovalId: "ap_";
-    /// One decision or retry request for the service's recoverer.
+    /// The id of a resume decision or retry request for the payment service's recovery worker.
     ResumeId: "hb_";
-    /// One stored piece of evidence.
+    /// The id of a stored provider look-up.
     EvidenceId: "ev_";
 }

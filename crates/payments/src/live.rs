@@ -1,8 +1,8 @@
 //! Live reconciliation compares a provider's charges with our payment rows, in both directions.
 //!
-//! [`ReconciliationState`] is the state machine, and holds everything that is saved between runs. A [`Round`] is
-//! one series of requests to the provider. It returns its next [`Step`], and the caller performs
-//! the IO and passes in the results. Every listing adds to the [`ChargeEvidence`] in that state, which
+//! [`ReconciliationState`] is the state machine, and holds everything that is saved between runs. A [`ReconciliationRound`] is
+//! one series of requests to the provider. It returns its next [`ReconciliationStep`], and the caller performs
+//! the IO and passes in the results. Every listing adds to the [`ProviderChargeCache`] in that state, which
 //! look-ups share. Nothing here does IO or reads a clock.
 
 mod asked_rows;
@@ -22,19 +22,36 @@ mod state;
 mod summary;
 mod tracked;
 
-pub use asked_rows::{RowResponse, RowSelection, RowToAsk, SelectedState};
-pub use capabilities::{Capabilities, Gap, ListItems, ListTerms, SelectedBy};
-pub use charge_evidence::{
-    Candidate, ChargeEvidence, Claim, Inquiry, MissingProof, ProofRequest, Question, SearchResult,
+pub use asked_rows::{
+    PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp, RowLookupResponse,
 };
-pub use coverage::union;
+pub use capabilities::{
+    ChargeListProperties, ChargeListTimeField, ListedChargeCompleteness, ListingCapabilities,
+    ReconciliationBlindSpot,
+};
+pub use charge_evidence::{
+    AbsenceProofRequest, AbsenceUnprovenReason, CandidateCharge, CandidateMatchStrength,
+    ChargeQueryMethod, LookupSubject, OrderSearchResult, ProviderChargeCache,
+};
+pub use coverage::merge_touching_windows;
 pub use filter::ChargeFilter;
-pub use finding::{Finding, FindingKey, FindingKind};
-pub use key::{KeyFormat, key_text};
-pub use listed_periods::Origin;
-pub use open_payments::{OpenPayments, SetAside};
-pub use round::{ListedCharge, Purpose, Round, Step, Stretch};
-pub use rows::{Matches, PaymentRow, Placement, RowGroup, RowMatch, RowState, Tie, is_offline};
-pub use state::{Backlog, MOST_TRACKED, Phase, Problem, ReconciliationState, Scope};
-pub use summary::{Status, Summary, UnfinishedWindow, is_live_rule, rule_reports};
-pub use tracked::{ChargeId, GRACE};
+pub use finding::{Finding, FindingAcknowledgementKey, FindingKind};
+pub use key::{ReconciliationStateKeyFormat, join_length_prefixed};
+pub use listed_periods::EvidenceOrigin;
+pub use open_payments::{NoRiskPaymentCounts, NoRiskPaymentCriteria};
+pub use round::{
+    ChargeListingPurpose, ChargePeriodToList, ListedCharge, ReconciliationRound, ReconciliationStep,
+};
+pub use rows::{
+    ChargeRowMatch, DatabaseRowMatches, OrderPlacedBeforeCapture, PaymentMethodGroup, PaymentRow,
+    PaymentRowState, RowMatchStrength, is_offline_payment_method,
+};
+pub use state::{
+    LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
+    ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
+};
+pub use summary::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    is_live_reconciliation_rule, reconciliation_rule_reports,
+};
+pub use tracked::{ChargeId, NEW_CHARGE_GRACE_PERIOD};

@@ -9,20 +9,20 @@ use std::collections::BTreeMap;
 
 use regex_lite::{Captures, Regex};
 
-/// The maximum number of numbered masks. Later values share an unnumbered mask, which bounds memory
-/// use.
-const NUMBERED: usize = 10_000;
+/// The maximum number of masked values that get a numbered placeholder. Later values share an unnumbered one, which
+/// bounds memory use.
+const MAX_NUMBERED_MASKS: usize = 10_000;
 
 /// The kind of a masked value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum MaskedValueKind {
     Mail,
     Card,
     Customer,
     Secret,
 }
 
-impl Kind {
+impl MaskedValueKind {
     fn as_str(self) -> &'static str {
         match self {
             Self::Mail => "e-mail",
@@ -33,97 +33,118 @@ impl Kind {
     }
 }
 
-/// The patterns, and which masks were given so far.
+/// Masks sensitive values in text. It holds the patterns that find them, and the masks that were assigned so far.
 #[derive(Debug)]
-pub struct Masks {
-    patterns: Vec<(Kind, Regex)>,
-    given: Given,
+pub struct SensitiveDataMasker {
+    patterns: Vec<(MaskedValueKind, Regex)>,
+    given: AssignedMasks,
 }
 
 /// The masks assigned so far, and the highest mask number that the input already contained. That
 /// number is not reused.
 #[derive(Debug, Default)]
-struct Given {
-    numbers: BTreeMap<(Kind, String), usize>,
+struct AssignedMasks {
+    numbers: BTreeMap<(MaskedValueKind, String), usize>,
     kept: usize,
 }
 
-/// Each pattern masks its group `x` and keeps the surrounding text.
-const PATTERNS: &[(Kind, &str)] = &[
+/// The regular expressions that find sensitive values. Each masks its group `x` and keeps the surrounding text.
+const SENSITIVE_VALUE_PATTERNS: &[(MaskedValueKind, &str)] = &[
     // Credentials first: an address with a password in it also looks like an e-mail address.
-    (Kind::Secret, r"://(?<x>[^\s/@]+)@"),
-    (Kind::Secret, r"\b(?<x>(?:sk|rk|pk|whsec)_[A-Za-z0-9_]{8,})"),
-    (Kind::Secret, r"(?i)\bbearer\s+(?<x>[^\s,;]+)"),
+    (MaskedValueKind::Secret, r"://(?<x>[^\s/@]+)@"),
     (
-        Kind::Secret,
+        MaskedValueKind::Secret,
+        r"\b(?<x>(?:sk|rk|pk|whsec)_[A-Za-z0-9_]{8,})",
+    ),
+    (MaskedValueKind::Secret, r"(?i)\bbearer\s+(?<x>[^\s,;]+)"),
+    (
+        MaskedValueKind::Secret,
         r#"(?i)\b(?:password|passwd|secret|token|api[_-]?key)["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#,
     ),
     (
-        Kind::Mail,
+        MaskedValueKind::Mail,
         r"(?<x>[A-Za-z0-9._%+\-]+@[A-Za-z0-9.\-]+\.[A-Za-z]{2,})",
     ),
     (
-        Kind::Customer,
+        MaskedValueKind::Customer,
         r"\b(?<x>(?:cus|cust|customer)_[A-Za-z0-9]*[0-9][A-Za-z0-9]*)",
     ),
     (
-        Kind::Customer,
+        MaskedValueKind::Customer,
         r#"(?i)\bcustomer(?:[_ ]id)?["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#,
     ),
-    (Kind::Card, r"\b(?<x>[2-6](?:[ \-]?[0-9]){12,18})\b"),
+    (
+        MaskedValueKind::Card,
+        r"\b(?<x>[2-6](?:[ \-]?[0-9]){12,18})\b",
+    ),
 ];
 
-impl Default for Masks {
+impl Default for SensitiveDataMasker {
     fn default() -> Self {
-        let read =
-            |(kind, pattern): &(Kind, &str)| Regex::new(pattern).ok().map(|regex| (*kind, regex));
+        let read = |(kind, pattern): &(MaskedValueKind, &str)| {
+            Regex::new(pattern).ok().map(|regex| (*kind, regex))
+        };
         Self {
-            patterns: PATTERNS.iter().filter_map(read).collect(),
-            given: Given::default(),
+            patterns: SENSITIVE_VALUE_PATTERNS.iter().filter_map(read).collect(),
+            given: AssignedMasks::default(),
         }
     }
 }
 
-impl Masks {
+impl SensitiveDataMasker {
     /// Returns the text with all sensitive values masked.
-    pub fn hide<'t>(&mut self, text: &'t str) -> Cow<'t, str> {
-        self.hide_kinds(
+    pub fn mask_text<'t>(&mut self, text: &'t str) -> Cow<'t, str> {
+        self.mask_values_of_kinds(
             text,
-            &[Kind::Secret, Kind::Mail, Kind::Customer, Kind::Card],
+            &[
+                MaskedValueKind::Secret,
+                MaskedValueKind::Mail,
+                MaskedValueKind::Customer,
+                MaskedValueKind::Card,
+            ],
         )
     }
 
     /// Masks personal data in an id. Numbers are kept, because an order number can be as long as a
     /// card number.
-    pub fn hide_in_id<'t>(&mut self, id: &'t str) -> Cow<'t, str> {
-        self.hide_kinds(id, &[Kind::Mail, Kind::Customer])
+    pub fn mask_personal_data_in_id<'t>(&mut self, id: &'t str) -> Cow<'t, str> {
+        self.mask_values_of_kinds(id, &[MaskedValueKind::Mail, MaskedValueKind::Customer])
     }
 
     /// Masks a customer id of any form. An existing mask is returned unchanged.
-    pub fn customer(&mut self, id: &str) -> String {
+    pub fn mask_customer_id(&mut self, id: &str) -> String {
         if id.starts_with("<customer ") {
             id.to_owned()
         } else {
-            mask(&mut self.given, Kind::Customer, id)
+            assign_mask(&mut self.given, MaskedValueKind::Customer, id)
         }
     }
 
     /// Reserves the numbers of the masks that a text already contains, so that two customers never
     /// share one.
-    pub fn keep(&mut self, text: &str) {
+    pub fn reserve_existing_mask_numbers(&mut self, text: &str) {
         let numbers = text.split('<').skip(1).filter_map(|rest| {
             let (word, number) = rest.split_once('>')?.0.rsplit_once(' ')?;
-            let ours = [Kind::Mail, Kind::Card, Kind::Customer, Kind::Secret]
-                .iter()
-                .any(|kind| kind.as_str() == word);
+            let ours = [
+                MaskedValueKind::Mail,
+                MaskedValueKind::Card,
+                MaskedValueKind::Customer,
+                MaskedValueKind::Secret,
+            ]
+            .iter()
+            .any(|kind| kind.as_str() == word);
             ours.then(|| number.parse::<usize>().ok()).flatten()
         });
         self.given.kept = numbers.chain([self.given.kept]).max().unwrap_or(0);
     }
 
-    fn hide_kinds<'t>(&mut self, text: &'t str, kinds: &[Kind]) -> Cow<'t, str> {
+    fn mask_values_of_kinds<'t>(
+        &mut self,
+        text: &'t str,
+        kinds: &[MaskedValueKind],
+    ) -> Cow<'t, str> {
         let mut hidden = Cow::Borrowed(text);
-        if !suspicious(text) {
+        if !may_contain_sensitive_data(text) {
             return hidden;
         }
         let Self { patterns, given } = self;
@@ -134,10 +155,12 @@ impl Masks {
             let masked = pattern.replace_all(&hidden, |found: &Captures<'_>| {
                 let whole = found.get(0).map_or("", |all| all.as_str());
                 let secret = found.name("x").map_or(whole, |x| x.as_str());
-                if secret.starts_with('<') || (*kind == Kind::Card && !is_card(secret)) {
+                if secret.starts_with('<')
+                    || (*kind == MaskedValueKind::Card && !is_card_number(secret))
+                {
                     return whole.to_owned();
                 }
-                whole.replacen(secret, &mask(given, *kind, secret), 1)
+                whole.replacen(secret, &assign_mask(given, *kind, secret), 1)
             });
             hidden = Cow::Owned(masked.into_owned());
         }
@@ -145,10 +168,10 @@ impl Masks {
     }
 }
 
-fn mask(given: &mut Given, kind: Kind, text: &str) -> String {
+fn assign_mask(given: &mut AssignedMasks, kind: MaskedValueKind, text: &str) -> String {
     let known = given.numbers.len();
     let named = (kind, text.to_owned());
-    if !given.numbers.contains_key(&named) && known >= NUMBERED {
+    if !given.numbers.contains_key(&named) && known >= MAX_NUMBERED_MASKS {
         return format!("<{}>", kind.as_str());
     }
     // All kinds share one sequence, so a number identifies one value in the recording.
@@ -157,20 +180,23 @@ fn mask(given: &mut Given, kind: Kind, text: &str) -> String {
     format!("<{} {number}>", kind.as_str())
 }
 
-/// Whether any pattern could match. Most text in a snapshot is ids and times, which need no search.
-fn suspicious(text: &str) -> bool {
-    const WORDS: [&str; 8] = [
+/// Whether any pattern for sensitive values could match the text. Most text in a snapshot is ids and times, which need
+/// no search.
+fn may_contain_sensitive_data(text: &str) -> bool {
+    const SENSITIVE_DATA_KEYWORDS: [&str; 8] = [
         "bearer", "passw", "secret", "token", "key", "_", "cust", "://",
     ];
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     digits >= 13 || text.contains('@') || {
         let lower = text.to_ascii_lowercase();
-        WORDS.iter().any(|word| lower.contains(word))
+        SENSITIVE_DATA_KEYWORDS
+            .iter()
+            .any(|word| lower.contains(word))
     }
 }
 
 /// Whether the text has 13 to 19 digits and passes the Luhn check.
-fn is_card(text: &str) -> bool {
+fn is_card_number(text: &str) -> bool {
     let digits: Vec<u32> = text.chars().filter_map(|c| c.to_digit(10)).collect();
     let sum: u32 = digits
         .iter()

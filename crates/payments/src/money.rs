@@ -21,7 +21,7 @@ impl Currency {
     }
 
     /// Every currency that ISO 4217 lists.
-    pub fn all() -> impl Iterator<Item = Self> {
+    pub fn all_iso_currencies() -> impl Iterator<Item = Self> {
         (1..1_000)
             .filter_map(iso_currency::Currency::from_numeric)
             .map(|currency| Self::new(currency.code()))
@@ -64,7 +64,7 @@ pub enum MoneyError {
 }
 
 impl Money {
-    /// An amount in minor units.
+    /// Creates an amount of money from minor units and a currency code.
     pub fn new(minor: i64, currency: impl AsRef<str>) -> Self {
         Self {
             minor,
@@ -115,16 +115,16 @@ impl Money {
 
     /// The amount alone, in major units with the currency's own number of decimals: `1934.20`, `500`, `1.250`.
     /// A currency without a known exponent is shown in minor units, marked: `1250 minor`.
-    pub fn amount(&self) -> String {
+    pub fn format_amount(&self) -> String {
         match self.currency.exponent() {
-            Some(exponent) => decimal(self.minor, exponent),
+            Some(exponent) => format_decimal(self.minor, exponent),
             None => format!("{} minor", self.minor),
         }
     }
 
     /// Formats the amount with thousands separators, as in `1,934.20`.
-    pub fn amount_grouped(&self) -> String {
-        let plain = self.amount();
+    pub fn format_amount_with_separators(&self) -> String {
+        let plain = self.format_amount();
         let (sign, rest) = plain
             .strip_prefix('-')
             .map_or(("", plain.as_str()), |rest| ("-", rest));
@@ -132,12 +132,12 @@ impl Money {
             .find(|c: char| !c.is_ascii_digit())
             .unwrap_or(rest.len());
         let (whole, fraction) = rest.split_at_checked(end).unwrap_or((rest, ""));
-        format!("{sign}{}{fraction}", grouped(whole))
+        format!("{sign}{}{fraction}", insert_thousands_separators(whole))
     }
 }
 
 /// Inserts thousands separators.
-fn grouped(digits: &str) -> String {
+fn insert_thousands_separators(digits: &str) -> String {
     let mut grouped = String::new();
     for (place, digit) in digits.chars().enumerate() {
         let left = digits.len().saturating_sub(place);
@@ -149,11 +149,11 @@ fn grouped(digits: &str) -> String {
     grouped
 }
 
-/// How much of a currency's code is shown.
-const LONGEST_CODE: usize = 12;
+/// The maximum number of characters of a currency code that are shown.
+const MAX_CURRENCY_CODE_LENGTH: usize = 12;
 
 /// Formats `minor` with `exponent` decimal places, without using floating point.
-fn decimal(minor: i64, exponent: u32) -> String {
+fn format_decimal(minor: i64, exponent: u32) -> String {
     let sign = if minor < 0 { "-" } else { "" };
     let digits = minor.unsigned_abs().to_string();
     let places = usize::try_from(exponent).unwrap_or(0);
@@ -173,13 +173,13 @@ impl fmt::Display for Money {
         let code = self.currency.to_string();
         let code = match code
             .char_indices()
-            .nth(LONGEST_CODE)
+            .nth(MAX_CURRENCY_CODE_LENGTH)
             .and_then(|(at, _)| code.get(..at))
         {
             Some(start) => format!("{start}..."),
             None => code,
         };
-        f.pad(&format!("{code} {}", self.amount_grouped()))
+        f.pad(&format!("{code} {}", self.format_amount_with_separators()))
     }
 }
 
@@ -188,8 +188,12 @@ impl fmt::Display for Money {
 pub struct Totals {
     #[serde(flatten)]
     sums: BTreeMap<Currency, i64>,
-    #[serde(default, rename = "sum", skip_serializing_if = "Sum::is_whole")]
-    over: Sum,
+    #[serde(
+        default,
+        rename = "sum",
+        skip_serializing_if = "SumCompleteness::is_exact"
+    )]
+    over: SumCompleteness,
 }
 
 impl Totals {
@@ -208,24 +212,24 @@ impl Totals {
         })
     }
 
-    /// Whether nothing was added.
+    /// Whether no amount has been added to the totals.
     pub fn is_empty(&self) -> bool {
         self.sums.is_empty()
     }
 
-    pub fn over(&self) -> Sum {
+    pub fn completeness(&self) -> SumCompleteness {
         self.over
     }
 
     /// Marks the totals as a lower bound, because some amounts were left out.
-    pub fn cut(&mut self) {
-        self.over = Sum::AtLeast;
+    pub fn mark_as_lower_bound(&mut self) {
+        self.over = SumCompleteness::AtLeast;
     }
 
     /// Returns the larger sum of each currency, which is a lower bound for the union of two
     /// overlapping sets.
     #[must_use]
-    pub fn at_least(&self, other: &Self) -> Self {
+    pub fn max_per_currency(&self, other: &Self) -> Self {
         let mut sums = self.sums.clone();
         for (currency, minor) in &other.sums {
             let sum = sums.entry(currency.clone()).or_insert(*minor);
@@ -233,7 +237,7 @@ impl Totals {
         }
         Self {
             sums,
-            over: Sum::AtLeast,
+            over: SumCompleteness::AtLeast,
         }
     }
 }
@@ -264,7 +268,7 @@ impl fmt::Display for Totals {
 
 /// Money that may be charged twice or not at all, each payment counted once.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AtRisk {
+pub struct MoneyAtRisk {
     /// The known amounts, by currency.
     pub money: Totals,
     /// The number of records or payments whose amount is not known. They must not be treated as
@@ -278,7 +282,7 @@ pub struct AtRisk {
 /// Whether a sum is exact or a lower bound.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Sum {
+pub enum SumCompleteness {
     /// The sum includes every payment exactly once.
     #[default]
     Whole,
@@ -286,13 +290,14 @@ pub enum Sum {
     AtLeast,
 }
 
-impl Sum {
+impl SumCompleteness {
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde gives a reference")]
-    fn is_whole(&self) -> bool {
+    fn is_exact(&self) -> bool {
         *self == Self::Whole
     }
 
-    /// Returns the prefix that is printed before the amount.
+    /// Returns the prefix that is printed before the amount: `at least ` for a lower bound, and nothing for an exact
+    /// sum.
     fn as_str(self) -> &'static str {
         match self {
             Self::Whole => "",
@@ -311,7 +316,7 @@ pub enum Count {
 
 impl Count {
     /// Returns the smallest number that the count can stand for.
-    pub fn least(self) -> u64 {
+    pub fn lower_bound(self) -> u64 {
         match self {
             Self::Exactly(count) => count,
             Self::MoreThan(count) => count.saturating_add(1),
@@ -319,7 +324,7 @@ impl Count {
     }
 
     /// Formats the count for a narrow column, as in `14` or `20000+`.
-    pub fn short(self) -> String {
+    pub fn format_compact(self) -> String {
         match self {
             Self::Exactly(count) => count.to_string(),
             Self::MoreThan(count) => format!("{count}+"),
@@ -332,19 +337,23 @@ impl fmt::Display for Count {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Exactly(count) => write!(f, "{count}"),
-            Self::MoreThan(count) => write!(f, "more than {}", grouped(&count.to_string())),
+            Self::MoreThan(count) => write!(
+                f,
+                "more than {}",
+                insert_thousands_separators(&count.to_string())
+            ),
         }
     }
 }
 
-impl AtRisk {
-    /// Whether nothing is at risk.
+impl MoneyAtRisk {
+    /// Whether no money is at risk.
     pub fn is_empty(&self) -> bool {
         self.money.is_empty() && self.unpriced == 0
     }
 }
 
-impl fmt::Display for AtRisk {
+impl fmt::Display for MoneyAtRisk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.money.is_empty(), self.unpriced) {
             (_, 0) => write!(f, "{}", self.money),

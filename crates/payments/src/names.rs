@@ -6,7 +6,7 @@ use crate::ids::OrderId;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct PaymentNames {
+pub struct PaymentDisplayInfo {
     /// The order number that customers quote, where the mapping has `orders.code`.
     pub order_code: Option<OrderId>,
     /// Personal data, which is never serialised. The same goes for the customer's id.
@@ -18,9 +18,9 @@ pub struct PaymentNames {
     pub status: Option<String>,
 }
 
-impl PaymentNames {
+impl PaymentDisplayInfo {
     /// The customer's e-mail address, or else their id.
-    pub fn customer(&self) -> Option<&str> {
+    pub fn customer_email_or_id(&self) -> Option<&str> {
         self.email.as_deref().or(self.customer_id.as_deref())
     }
 }

@@ -55,7 +55,7 @@ pub struct Policy {
     /// The filter that selects our charges in the provider's account.
     pub compare_filter: ChargeFilter,
     /// The parameters of the rules. A rule whose parameter is missing is NOT KNOWN.
-    pub rules: RulePolicy,
+    pub rules: RuleParameters,
 }
 
 impl Default for Policy {
@@ -78,7 +78,7 @@ impl Default for Policy {
             compare_back: Seconds(72 * 3_600),
             compare_every: Seconds(300),
             compare_filter: ChargeFilter::default(),
-            rules: RulePolicy::default(),
+            rules: RuleParameters::default(),
         }
     }
 }
@@ -86,7 +86,7 @@ impl Default for Policy {
 /// The parameters of the rules, in seconds. They are serialised as the `$policy` parameter of every
 /// rule.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RulePolicy {
+pub struct RuleParameters {
     /// The time for which the service keeps a key.
     pub retention_s: Option<u64>,
     /// Within this time, several keys for one order count as one client retrying.
@@ -103,7 +103,7 @@ pub struct RulePolicy {
 
 /// A provider's guarantees about its idempotency keys and look-ups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct ProviderTerms {
+pub struct ProviderGuarantees {
     /// The time for which the provider remembers a key. `None` if it has no keys or publishes no
     /// retention.
     pub key_retention: Option<Seconds>,
@@ -122,7 +122,7 @@ pub struct ProviderTerms {
 pub struct ApprovalLimits(BTreeMap<Currency, i64>);
 
 impl ApprovalLimits {
-    /// Sets the limit of the amount's currency.
+    /// Sets the amount from which approval is needed in that amount's currency.
     pub fn set(&mut self, limit: Money) {
         self.0.insert(limit.currency, limit.minor);
     }
@@ -134,7 +134,7 @@ impl ApprovalLimits {
         })
     }
 
-    /// Every limit, in alphabetical order of the code.
+    /// Returns the approval limit of each currency, in alphabetical order of the currency code.
     pub fn iter(&self) -> impl Iterator<Item = Money> + '_ {
         self.0.iter().map(|(currency, minor)| Money {
             minor: *minor,
@@ -161,17 +161,18 @@ pub struct Context {
     pub operator: Operator,
     pub role: String,
     pub policy: Policy,
-    /// The guarantees of each provider. A provider that is not listed has none.
-    pub terms: BTreeMap<ProviderName, ProviderTerms>,
+    /// The guarantees that each provider gives about its idempotency keys and look-ups. A provider that is not listed
+    /// has none.
+    pub terms: BTreeMap<ProviderName, ProviderGuarantees>,
 }
 
 impl Context {
-    /// The caller as a lease holder.
-    pub fn holder(&self) -> Holder {
-        Holder::of_operator(&self.operator)
+    /// Returns the current operator as the holder of an idempotency record's lease.
+    pub fn operator_as_lease_holder(&self) -> Holder {
+        Holder::for_operator(&self.operator)
     }
 
-    pub fn terms_of(&self, record: &Record) -> ProviderTerms {
+    pub fn provider_guarantees_for_record(&self, record: &Record) -> ProviderGuarantees {
         record
             .provider
             .as_ref()
@@ -190,7 +191,7 @@ pub struct TicketPattern {
 }
 
 impl TicketPattern {
-    /// A regular expression that must match the whole ticket.
+    /// Parses a regular expression that must match the whole ticket id.
     pub fn parse(pattern: &str) -> Result<Self, String> {
         let regex = Regex::new(&format!("^(?:{pattern})$")).map_err(|error| error.to_string())?;
         Ok(Self {
@@ -199,7 +200,7 @@ impl TicketPattern {
         })
     }
 
-    /// Whether `text` is a ticket.
+    /// Whether `text` is a valid ticket id.
     pub fn accepts(&self, text: &str) -> bool {
         self.regex.is_match(text)
     }
@@ -220,7 +221,7 @@ impl From<TicketPattern> for String {
 }
 
 impl Default for TicketPattern {
-    /// Letters, a dash, digits: `INC-2291`, `ZD-48812`.
+    /// Returns the default pattern: letters, a dash and digits, as in `INC-2291` or `ZD-48812`.
     fn default() -> Self {
         match Self::parse("[A-Z][A-Z0-9]*-[0-9]+") {
             Ok(pattern) => pattern,

@@ -34,16 +34,17 @@ pub struct Query {
     pub operator: Operator,
 }
 
-/// The time after its last change in which a payment may still have been sent, if the schema
-/// records neither leases nor calls.
-pub const DEFAULT_SEND_WINDOW: Seconds = Seconds(3_600);
+/// The time after its last change in which a payment may still have been sent to the provider, if the schema records
+/// neither leases nor provider calls.
+pub const DEFAULT_CHARGE_REQUEST_WINDOW: Seconds = Seconds(3_600);
 
 impl Query {
-    pub fn about(detail: &RecordDetail, operator: Operator) -> Self {
+    pub fn for_record(detail: &RecordDetail, operator: Operator) -> Self {
         let record = &detail.record;
         let mut siblings = detail.siblings.iter();
         let reported = detail.last_attempt_at.max(record.lease.until);
-        let last = reported.unwrap_or_else(|| DEFAULT_SEND_WINDOW.after(record.changed_at));
+        let last =
+            reported.unwrap_or_else(|| DEFAULT_CHARGE_REQUEST_WINDOW.after(record.changed_at));
         Self {
             id: record.id.clone(),
             provider_ref: record.provider_ref.clone(),
@@ -61,9 +62,10 @@ impl Query {
         }
     }
 
-    /// Extends the time to `[policy] last_send_after`, for an operation without a lease that ends its attempts.
+    /// Extends the query's time range to `[policy] last_send_after`, for an operation that has no lease to end its
+    /// attempts.
     #[must_use]
-    pub fn until_last_send(mut self, detail: &RecordDetail, policy: &Policy) -> Self {
+    pub fn extend_to_last_charge_attempt(mut self, detail: &RecordDetail, policy: &Policy) -> Self {
         let record = &detail.record;
         let declared = policy
             .last_send_after
@@ -76,9 +78,9 @@ impl Query {
         self
     }
 
-    /// Returns the query that reads one charge by its id, on behalf of this one.
+    /// Returns a copy of this query that fetches one charge by its id.
     #[must_use]
-    pub fn about_charge(&self, charge: &crate::evidence::Observed) -> Self {
+    pub fn for_single_charge(&self, charge: &crate::evidence::Observed) -> Self {
         Self {
             provider_ref: Some(charge.provider_ref.clone()),
             provider_key: None,

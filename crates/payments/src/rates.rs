@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::time::{Instant, Seconds, age};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Minute {
+pub struct ResponseCounts {
     pub requests: u64,
     /// 2xx responses that were not replays.
     pub ok: u64,
@@ -23,7 +23,7 @@ pub struct Minute {
     pub failed: u64,
 }
 
-impl Minute {
+impl ResponseCounts {
     /// The counts for `count` responses with one HTTP status, none of them a replay.
     pub fn with_status(status: u16, count: u64) -> Self {
         let only_if = |applies: bool| if applies { count } else { 0 };
@@ -38,9 +38,9 @@ impl Minute {
         }
     }
 
-    /// The sum, field by field.
+    /// Adds two sets of HTTP response counts, field by field.
     #[must_use]
-    pub fn plus(self, other: Self) -> Self {
+    pub fn add_counts(self, other: Self) -> Self {
         Self {
             requests: self.requests.saturating_add(other.requests),
             ok: self.ok.saturating_add(other.ok),
@@ -52,8 +52,8 @@ impl Minute {
         }
     }
 
-    /// The difference, field by field.
-    fn minus(self, other: Self) -> Self {
+    /// Subtracts `other` from these HTTP response counts, field by field.
+    fn subtract_counts(self, other: Self) -> Self {
         Self {
             requests: self.requests.saturating_sub(other.requests),
             ok: self.ok.saturating_sub(other.ok),
@@ -67,23 +67,23 @@ impl Minute {
 
     /// Returns `part` as a share of all requests, in tenths of a percent. `None` if there were no
     /// requests.
-    pub fn share(self, part: u64) -> Option<u64> {
+    pub fn per_mille_of_requests(self, part: u64) -> Option<u64> {
         part.saturating_mul(1000).checked_div(self.requests)
     }
 }
 
 /// The access log or Prometheus server that the counts were read from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Origin {
+pub struct HttpResponseDataSource {
     /// A description for people, such as `the log /var/log/nginx/access.log`.
     pub name: String,
     /// Absent when the source is not a log.
-    pub lines: Option<LineCounts>,
+    pub lines: Option<LogLineCounts>,
 }
 
 /// The lines of a log's last hour, counted by kind.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LineCounts {
+pub struct LogLineCounts {
     /// Responses that are part of the rates.
     pub counted: u64,
     /// Responses that the filter on method and path left out.
@@ -93,18 +93,19 @@ pub struct LineCounts {
     pub unparsed: u64,
 }
 
-/// The counts of the last five minutes.
+/// The HTTP response counts of the last five minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Recent {
-    pub counts: Minute,
-    /// The time that the counts cover. It is shorter than five minutes when the source begins later.
+pub struct RecentResponseCounts {
+    pub counts: ResponseCounts,
+    /// The time that the HTTP response counts cover. It is shorter than five minutes when the source's data begins
+    /// later.
     pub window: Seconds,
 }
 
 /// The last hour, minute by minute. Minutes that were never read are absent, not zero.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rates {
-    minutes: BTreeMap<Instant, Minute>,
+pub struct ResponseCountsPerMinute {
+    minutes: BTreeMap<Instant, ResponseCounts>,
     /// The time from which requests were read. Earlier minutes are not known.
     pub known_since: Option<Instant>,
     /// Set while a table has more new rows than one poll reads: the time up to which it was read.
@@ -113,106 +114,115 @@ pub struct Rates {
     /// The recent counts by second, if the source has such times. They make the window's boundary
     /// exact.
     #[serde(default)]
-    seconds: BTreeMap<Instant, Minute>,
+    seconds: BTreeMap<Instant, ResponseCounts>,
     /// Absent when the counts come from a table.
     #[serde(default)]
-    pub origin: Option<Origin>,
+    pub origin: Option<HttpResponseDataSource>,
 }
 
 /// The start of the minute that contains `instant`.
-pub fn minute_of(instant: Instant) -> Instant {
+pub fn start_of_minute(instant: Instant) -> Instant {
     let start = instant.timestamp().div_euclid(60).saturating_mul(60);
     Instant::from_timestamp(start, 0).unwrap_or(instant)
 }
 
-impl Rates {
-    pub const KEPT: u64 = 60;
-    /// The window of the alarms, the screens and the metrics.
-    pub const WINDOW: Seconds = Seconds(300);
+impl ResponseCountsPerMinute {
+    pub const RETAINED_MINUTES: u64 = 60;
+    /// The recent period over which the alarms, the screens and the metrics sum the response counts.
+    pub const RECENT_WINDOW: Seconds = Seconds(300);
 
-    /// Collects counts that have a time to the second. Those older than an hour are left out.
-    pub fn from_seconds(all: impl IntoIterator<Item = (Instant, Minute)>, now: Instant) -> Self {
-        let oldest = Seconds(Self::KEPT.saturating_mul(60)).before(now);
+    /// Collects HTTP response counts that have a time to the second. Those older than an hour are left out.
+    pub fn from_per_second_counts(
+        all: impl IntoIterator<Item = (Instant, ResponseCounts)>,
+        now: Instant,
+    ) -> Self {
+        let oldest = Seconds(Self::RETAINED_MINUTES.saturating_mul(60)).before(now);
         // One minute more than the window, because the database's clock may be behind ours.
-        let recent = Seconds(60).before(Self::WINDOW.before(now));
+        let recent = Seconds(60).before(Self::RECENT_WINDOW.before(now));
         let mut rates = Self::default();
         for (at, counts) in all {
-            if minute_of(at) > oldest {
-                let sum = rates.minutes.entry(minute_of(at)).or_default();
-                *sum = sum.plus(counts);
+            if start_of_minute(at) > oldest {
+                let sum = rates.minutes.entry(start_of_minute(at)).or_default();
+                *sum = sum.add_counts(counts);
             }
             if at >= recent {
                 let sum = rates.seconds.entry(at).or_default();
-                *sum = sum.plus(counts);
+                *sum = sum.add_counts(counts);
             }
         }
         rates
     }
 
-    /// The counts of the last five minutes, or `None` while a part of them is still unread.
-    pub fn recent(&self, now: Instant) -> Option<Recent> {
+    /// Returns the HTTP response counts of the last five minutes, or `None` while a part of them is still unread.
+    pub fn recent_counts(&self, now: Instant) -> Option<RecentResponseCounts> {
         let since = self.known_since.filter(|_| self.read_until.is_none())?;
         let window = if self.origin.is_some() {
-            age(since, now).min(Self::WINDOW)
+            age(since, now).min(Self::RECENT_WINDOW)
         } else {
             // A table is counted in whole minutes.
-            let first = Seconds(60).after(minute_of(Self::WINDOW.before(now)));
+            let first = Seconds(60).after(start_of_minute(Self::RECENT_WINDOW.before(now)));
             (since <= first).then(|| age(first, now))?
         };
-        Some(Recent {
-            counts: self.over(Self::WINDOW, now),
+        Some(RecentResponseCounts {
+            counts: self.sum_within_window(Self::RECENT_WINDOW, now),
             window,
         })
     }
 
-    /// Returns the counts from `from` to the end of its minute. They are zero if the source is a
-    /// table.
-    fn rest_of_minute(&self, from: Instant) -> Minute {
+    /// Returns the HTTP response counts from `from` to the end of its minute. They are zero if the counts come from a
+    /// database table.
+    fn counts_in_rest_of_minute(&self, from: Instant) -> ResponseCounts {
         self.seconds
             .range(from..)
-            .take_while(|(at, _)| minute_of(**at) < from)
-            .fold(Minute::default(), |sum, (_, counts)| sum.plus(*counts))
-    }
-
-    /// Adds new counts to their minute, and drops minutes that are more than an hour before `now`.
-    pub fn add(&mut self, minute: Instant, counts: Minute, now: Instant) {
-        let sum = self.minutes.entry(minute).or_default();
-        *sum = sum.plus(counts);
-        let oldest = Seconds(Self::KEPT.saturating_mul(60)).before(now);
-        self.minutes.retain(|start, _| *start > oldest);
-    }
-
-    /// The minutes from the oldest, with their start.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (Instant, Minute)> + '_ {
-        self.minutes.iter().map(|(start, counts)| (*start, *counts))
-    }
-
-    /// The sum over `window` before `now`. Of a table, only the minutes that began within it count.
-    pub fn over(&self, window: Seconds, now: Instant) -> Minute {
-        let from = window.before(now);
-        self.iter()
-            .filter(|(start, _)| *start >= from)
-            .fold(self.rest_of_minute(from), |sum, (_, counts)| {
-                sum.plus(counts)
+            .take_while(|(at, _)| start_of_minute(**at) < from)
+            .fold(ResponseCounts::default(), |sum, (_, counts)| {
+                sum.add_counts(*counts)
             })
     }
 
-    /// The sum over the minutes that were read and began earlier than `window` before `now`.
-    pub fn before(&self, window: Seconds, now: Instant) -> Minute {
+    /// Adds new HTTP response counts to their minute, and drops minutes that are more than an hour before `now`.
+    pub fn add(&mut self, minute: Instant, counts: ResponseCounts, now: Instant) {
+        let sum = self.minutes.entry(minute).or_default();
+        *sum = sum.add_counts(counts);
+        let oldest = Seconds(Self::RETAINED_MINUTES.saturating_mul(60)).before(now);
+        self.minutes.retain(|start, _| *start > oldest);
+    }
+
+    /// Iterates over each minute's start time and HTTP response counts, oldest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (Instant, ResponseCounts)> + '_ {
+        self.minutes.iter().map(|(start, counts)| (*start, *counts))
+    }
+
+    /// Returns the sum of the counts in the `window` before `now`. If the counts come from a table, only the minutes
+    /// that began within the window are included.
+    pub fn sum_within_window(&self, window: Seconds, now: Instant) -> ResponseCounts {
+        let from = window.before(now);
+        self.iter()
+            .filter(|(start, _)| *start >= from)
+            .fold(self.counts_in_rest_of_minute(from), |sum, (_, counts)| {
+                sum.add_counts(counts)
+            })
+    }
+
+    /// Returns the sum of the HTTP response counts over the minutes that were read and began earlier than `window`
+    /// before `now`.
+    pub fn sum_before_window(&self, window: Seconds, now: Instant) -> ResponseCounts {
         let from = window.before(now);
         self.iter()
             .filter(|(start, _)| *start < from)
-            .fold(Minute::default(), |sum, (_, counts)| sum.plus(counts))
-            .minus(self.rest_of_minute(from))
+            .fold(ResponseCounts::default(), |sum, (_, counts)| {
+                sum.add_counts(counts)
+            })
+            .subtract_counts(self.counts_in_rest_of_minute(from))
     }
 
     /// One value per minute for the last `count` minutes, `None` where a minute was not read.
     /// A minute inside the known time without requests is a true zero.
-    pub fn series(
+    pub fn per_minute_series(
         &self,
         count: u64,
         now: Instant,
-        pick: impl Fn(Minute) -> u64,
+        pick: impl Fn(ResponseCounts) -> u64,
     ) -> Vec<Option<u64>> {
         let this = now.timestamp().div_euclid(60);
         let count = i64::try_from(count).unwrap_or(0);

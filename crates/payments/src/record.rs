@@ -9,7 +9,7 @@ use super::ids::{
 use super::money::Money;
 use super::payment::PaymentStatus;
 use super::policy::Policy;
-use super::terms::{HoldKind, OperationTerms};
+use super::terms::{OperatorHoldKind, PaymentMappingDetails};
 use super::time::Instant;
 
 /// Whether the final outcome is stored.
@@ -57,7 +57,7 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// Whether somebody owns the record at `now` (the database's clock).
+    /// Whether the lease on the idempotency record is still held at `now`, by the database's clock.
     pub fn is_live(&self, now: Instant) -> bool {
         self.until.is_some_and(|until| until > now)
     }
@@ -95,8 +95,8 @@ pub struct Record {
 }
 
 impl Record {
-    /// Returns a reference to this version of the record.
-    pub fn target(&self) -> Target {
+    /// Returns the idempotency record's id together with its current version.
+    pub fn id_and_version(&self) -> Target {
         Target {
             id: self.id.clone(),
             version: self.version.clone(),
@@ -106,11 +106,11 @@ impl Record {
 
 /// The maximum number of other payments that are read for an order. An order with this many may
 /// have more.
-pub const MOST_SIBLINGS: usize = 20;
+pub const MAX_SIBLING_PAYMENTS: usize = 20;
 
 /// Another payment of the same order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sibling {
+pub struct SiblingPayment {
     pub payment: PaymentId,
     pub status: PaymentStatus,
     pub money: Option<Money>,
@@ -120,9 +120,10 @@ pub struct Sibling {
     pub key: Key,
 }
 
-impl Sibling {
-    /// Whether it is another row of the same intent: some services write one for each attempt.
-    pub fn is_same_intent(&self, record: &RecordId) -> bool {
+impl SiblingPayment {
+    /// Returns true if this payment row has the idempotency record's scope and key, and so belongs to the same
+    /// operation. Some services write one row for each attempt.
+    pub fn has_same_idempotency_key(&self, record: &RecordId) -> bool {
         self.scope == record.scope && self.key == record.key
     }
 }
@@ -138,12 +139,12 @@ pub struct RecordDetail {
     pub provider_key: Option<ProviderKey>,
     /// The last known time at which the provider was called for it.
     pub last_attempt_at: Option<Instant>,
-    /// The other payments of the order, at most [`MOST_SIBLINGS`].
-    pub siblings: Vec<Sibling>,
+    /// The other payments of the order, at most [`MAX_SIBLING_PAYMENTS`].
+    pub siblings: Vec<SiblingPayment>,
     /// Another payment that carries the stored provider reference.
     pub ref_owner: Option<PaymentId>,
     #[serde(default)]
-    pub terms: OperationTerms,
+    pub terms: PaymentMappingDetails,
 }
 
 impl RecordDetail {
@@ -155,7 +156,7 @@ impl RecordDetail {
     pub fn last_possible_attempt(&self, policy: &Policy) -> Option<Instant> {
         let record = &self.record;
         let known = self.last_attempt_at.unwrap_or(record.created_at);
-        let Some(until) = self.worker_lease() else {
+        let Some(until) = self.worker_lease_end() else {
             let sent_by = self
                 .provider_key
                 .as_ref()
@@ -167,32 +168,32 @@ impl RecordDetail {
         Some(self.terms.worker_life.map_or(last, |life| life.after(last)))
     }
 
-    /// The end of the lease in the service's own rows. An advisory hold is not part of it.
-    fn worker_lease(&self) -> Option<Instant> {
+    /// Returns the end of the lease in the service's own rows. An operator's advisory hold is not part of it.
+    fn worker_lease_end(&self) -> Option<Instant> {
         match self.terms.hold {
-            HoldKind::Lease => self.record.lease.until,
-            HoldKind::Advisory { worker_lease } => worker_lease,
+            OperatorHoldKind::Lease => self.record.lease.until,
+            OperatorHoldKind::Advisory { worker_lease } => worker_lease,
         }
     }
 
     /// Whether an operator's hold has replaced the last worker's lease. That lease had expired when
     /// the record last changed.
-    pub fn is_lease_held_by_person(&self) -> bool {
-        self.terms.hold == HoldKind::Lease
+    pub fn is_lease_held_by_operator(&self) -> bool {
+        self.terms.hold == OperatorHoldKind::Lease
             && self
                 .record
                 .lease
                 .holder
                 .as_ref()
-                .is_some_and(Holder::is_person)
+                .is_some_and(Holder::is_operator)
     }
 
-    /// Returns the time until which a worker that outlives its lease may overwrite a resume. `None`
-    /// if its last write is guarded.
-    pub fn workers_gone_at(&self) -> Option<Instant> {
+    /// Returns the time until which a worker that outlives its lease may overwrite a resumed payment, or `None` if the
+    /// worker's last write is guarded.
+    pub fn last_possible_worker_write(&self) -> Option<Instant> {
         let lease = self
-            .worker_lease()
-            .filter(|_| !self.is_lease_held_by_person());
+            .worker_lease_end()
+            .filter(|_| !self.is_lease_held_by_operator());
         let changed_at = self.record.changed_at;
         Some(
             self.terms

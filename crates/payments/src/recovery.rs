@@ -15,21 +15,21 @@ mod overdue;
 mod served;
 
 use super::calibration::Calibration;
-use super::evidence::reported::{self, ReportedChange};
+use super::evidence::reported::{self, ReportedChargeChange};
 use super::evidence::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
 use super::ids::Holder;
-use super::policy::{Policy, ProviderTerms};
+use super::policy::{Policy, ProviderGuarantees};
 use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
 pub use charge_match::is_fully_refunded;
-pub use not_found::{NotFound, not_found};
-pub use overdue::unprovable_absence;
+pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
+pub use overdue::explain_why_no_charge_unprovable;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
     /// No step is allowed. The value gives the reason and what to do instead.
-    Refuse(Refused),
+    Refuse(StepRefusal),
     /// The outcome is stored, and the provider does not contradict it.
     NothingToDo,
     /// Ask the provider before anything else.
@@ -65,12 +65,12 @@ pub enum Step {
 /// A refusal, with its reason and what to do instead. Nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[error("{why} {way_out}")]
-pub struct Refused {
+pub struct StepRefusal {
     pub why: String,
     pub way_out: String,
 }
 
-impl Refused {
+impl StepRefusal {
     pub fn new(why: impl Into<String>, way_out: impl Into<String>) -> Self {
         Self {
             why: why.into(),
@@ -79,7 +79,7 @@ impl Refused {
     }
 }
 
-/// A step and the row of the table that named it.
+/// A recovery step, and the number of the row of the recovery table that chose it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
     pub row: u8,
@@ -87,16 +87,19 @@ pub struct Decision {
 }
 
 impl Decision {
-    /// The rows of the recovery table.
-    pub const ROWS: std::ops::RangeInclusive<u8> = 1..=18;
+    /// The range of row numbers in the recovery table, the decision table that chooses a stuck payment's next step.
+    pub const RECOVERY_TABLE_ROWS: std::ops::RangeInclusive<u8> = 1..=18;
 
     fn new(row: u8, step: Step) -> Self {
-        debug_assert!(Self::ROWS.contains(&row), "row {row} is not in the table");
+        debug_assert!(
+            Self::RECOVERY_TABLE_ROWS.contains(&row),
+            "row {row} is not in the table"
+        );
         Self { row, step }
     }
 
     fn refuse(row: u8, why: impl Into<String>, way_out: impl Into<String>) -> Self {
-        Self::new(row, Step::Refuse(Refused::new(why, way_out)))
+        Self::new(row, Step::Refuse(StepRefusal::new(why, way_out)))
     }
 
     fn wait(row: u8, why: impl Into<String>, look_again: Instant) -> Self {
@@ -110,11 +113,11 @@ impl Decision {
     }
 }
 
-const TRIAGE: &str =
+const MANUAL_RECONCILIATION_ADVICE: &str =
     "Escalate the record: someone has to compare our database with the provider's data.";
-const ESCALATE: &str = "Escalate the record and describe what you found.";
+const ESCALATION_ADVICE: &str = "Escalate the record and describe what you found.";
 /// The seconds to wait before asking an unreachable provider again, unless it sets its own delay.
-const PAUSE: u64 = 30;
+const PROVIDER_RETRY_DELAY_SECONDS: u64 = 30;
 
 /// Decides the next step for a record, for `caller`, at `now` by the database's clock.
 ///
@@ -122,44 +125,44 @@ const PAUSE: u64 = 30;
 pub fn next_step(
     detail: &RecordDetail,
     evidence: &[Evidence],
-    reported: &[ReportedChange],
+    reported: &[ReportedChargeChange],
     caller: &Holder,
     policy: &Policy,
-    terms: &ProviderTerms,
+    terms: &ProviderGuarantees,
     now: Instant,
 ) -> Decision {
-    let evidence = reported::corrected(evidence, reported);
-    let case = Case {
+    let evidence = reported::apply_reported_changes(evidence, reported);
+    let case = RecoveryInputs {
         detail,
         evidence: &evidence,
         policy,
         terms,
         now,
     };
-    if let Some(refusal) = case.leased_to_another(caller) {
+    if let Some(refusal) = case.refuse_if_leased_to_another(caller) {
         return Decision::new(1, Step::Refuse(refusal));
     }
     match &detail.record.status {
         RecordStatus::Done => {
             return case
-                .contradicts_our_database()
+                .describe_provider_contradiction()
                 .map_or(Decision::new(3, Step::NothingToDo), |why| {
-                    Decision::refuse(2, why, TRIAGE)
+                    Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE)
                 });
         }
         RecordStatus::Unrecognised(word) => {
             let why = format!("The record has a status that unstuck does not recognise: {word}.");
-            return Decision::refuse(1, why, ESCALATE);
+            return Decision::refuse(1, why, ESCALATION_ADVICE);
         }
         RecordStatus::Processing => {}
     }
-    let latest = match case.fresh_evidence() {
+    let latest = match case.latest_usable_lookup() {
         Ok(latest) => latest,
         Err(why) => return Decision::new(5, Step::LookUpFirst { why }),
     };
     let decision = match &latest.outcome {
         LookupOutcome::Unreachable { why, retry_after_s } => {
-            let pause = Seconds(retry_after_s.unwrap_or(PAUSE).max(1));
+            let pause = Seconds(retry_after_s.unwrap_or(PROVIDER_RETRY_DELAY_SECONDS).max(1));
             let why = format!(
                 "The provider gave no usable response ({why}), so the outcome is still not \
                  known."
@@ -168,10 +171,10 @@ pub fn next_step(
         }
         LookupOutcome::Found {
             unanswered, others, ..
-        } => found::Found {
+        } => found::LookupWithCharges {
             case: &case,
             hits: &latest
-                .deciding_charges()
+                .charges_for_recovery_decision()
                 .into_iter()
                 .cloned()
                 .collect::<Vec<_>>(),
@@ -179,35 +182,38 @@ pub fn next_step(
             others: *others,
             latest,
         }
-        .weigh(),
-        LookupOutcome::NotFound { .. } => case.absent(latest),
+        .decide_next_step(),
+        LookupOutcome::NotFound { .. } => case.decide_when_no_charge(latest),
     };
-    case.unless_a_worker_may_write(case.unless_unserved(case.unless_overdue(decision, latest)))
+    case.wait_if_worker_may_write(
+        case.refuse_if_our_data_forbids_step(case.refuse_if_wait_is_overdue(decision, latest)),
+    )
 }
 
-/// The two look-ups that together prove that nothing was charged, the earlier first; `None` while nothing is proven.
-pub fn proof_of_absence<'a>(
+/// Returns the two provider look-ups that together prove that nothing was charged, the earlier first, or `None` while
+/// nothing is proven.
+pub fn lookups_proving_no_charge<'a>(
     detail: &RecordDetail,
     evidence: &'a [Evidence],
     policy: &Policy,
-    terms: &ProviderTerms,
+    terms: &ProviderGuarantees,
     now: Instant,
 ) -> Option<(&'a Evidence, &'a Evidence)> {
-    match not_found(
+    match evaluate_no_charge_proof(
         evidence,
         detail.last_possible_attempt(policy)?,
         policy,
         terms,
         now,
     ) {
-        NotFound::Proven { first, latest } => Some((first, latest)),
-        NotFound::NotYet { .. } => None,
+        NoChargeVerdict::Proven { first, latest } => Some((first, latest)),
+        NoChargeVerdict::NotYet { .. } => None,
     }
 }
 
-/// Refuses a step that relies on an empty response if the look-up's calibration failed. Waiting
-/// would not help.
-fn uncalibrated(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
+/// Refuses a recovery step that relies on an empty provider response if the look-up's calibration (a test search for
+/// known paid payments) failed. Waiting would not help.
+fn refuse_if_calibration_failed(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
     let Calibration::Failed { why } = latest.calibration()? else {
         return None;
     };
@@ -220,37 +226,38 @@ fn uncalibrated(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
     ))
 }
 
-/// The inputs of one decision.
-struct Case<'a> {
+/// The inputs from which the next recovery step of one payment is decided.
+struct RecoveryInputs<'a> {
     detail: &'a RecordDetail,
     evidence: &'a [Evidence],
     policy: &'a Policy,
-    terms: &'a ProviderTerms,
+    terms: &'a ProviderGuarantees,
     now: Instant,
 }
 
-impl<'a> Case<'a> {
-    fn leased_to_another(&self, caller: &Holder) -> Option<Refused> {
+impl<'a> RecoveryInputs<'a> {
+    fn refuse_if_leased_to_another(&self, caller: &Holder) -> Option<StepRefusal> {
         let lease = &self.detail.record.lease;
         if !lease.is_live(self.now) || lease.holder.as_ref() == Some(caller) {
             return None;
         }
         let until = lease.until.map_or_else(
             || "an unknown time".to_owned(),
-            |until| time::dated(until, self.now),
+            |until| time::format_time_dated_unless_today(until, self.now),
         );
         let holder = lease
             .holder
             .as_ref()
             .map_or("another worker", Holder::as_str);
-        Some(Refused::new(
+        Some(StepRefusal::new(
             format!("{holder} holds the lease until {until} and may be working on this payment."),
             format!("Wait until {until}, then check again."),
         ))
     }
 
-    /// Turns a step that ends the payment into a wait while a worker whose last write is not guarded may still be running.
-    fn unless_a_worker_may_write(&self, decision: Decision) -> Decision {
+    /// Turns a recovery step that ends the payment into a wait while a worker whose last write is not guarded may still
+    /// be running.
+    fn wait_if_worker_may_write(&self, decision: Decision) -> Decision {
         let ends = matches!(
             decision.step,
             Step::Adopt { .. }
@@ -258,11 +265,11 @@ impl<'a> Case<'a> {
                 | Step::FinishAsReversed { .. }
                 | Step::FinishAsNotCharged
         );
-        match self.detail.workers_gone_at() {
+        match self.detail.last_possible_worker_write() {
             Some(gone) if ends && self.now <= gone => {
                 let why = format!(
                     "A worker may still be running until {} and could overwrite a resume.",
-                    time::dated(gone, self.now)
+                    time::format_time_dated_unless_today(gone, self.now)
                 );
                 Decision::wait(1, why, gone)
             }
@@ -270,9 +277,9 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Returns every charge of every look-up with the time it was seen, newest first. Disputed
-    /// look-ups are included only if `disputed` is set.
-    fn seen(&self, disputed: bool) -> Vec<(&'a Observed, Instant)> {
+    /// Returns every charge of every provider look-up with the time it was seen, newest first. Look-ups that an
+    /// operator has disputed are included only if `disputed` is set.
+    fn observed_charges_newest_first(&self, disputed: bool) -> Vec<(&'a Observed, Instant)> {
         let mut look_ups: Vec<&'a Evidence> = self
             .evidence
             .iter()
@@ -291,8 +298,8 @@ impl<'a> Case<'a> {
     /// Describes a charge that an earlier look-up found and the latest one lacks, which means that
     /// one of them is wrong. A declined charge counts only if the latest look-up is empty. A
     /// disputed look-up does not prevent marking the payment as paid.
-    fn vanished(&self, latest: &[Observed], adopts: bool) -> Option<String> {
-        let concerns_us = |hit: &Observed| match hit.owner(self.detail) {
+    fn describe_vanished_charge(&self, latest: &[Observed], adopts: bool) -> Option<String> {
+        let concerns_us = |hit: &Observed| match hit.owning_payment_or_order(self.detail) {
             ChargeOwner::ThisPayment | ChargeOwner::ThisOrder | ChargeOwner::Contested { .. } => {
                 true
             }
@@ -300,16 +307,19 @@ impl<'a> Case<'a> {
             ChargeOwner::Unnamed => latest.is_empty(),
             ChargeOwner::Another { .. } => false,
         };
-        let (gone, at) = self.seen(!adopts).into_iter().find(|(hit, _)| {
-            (latest.is_empty() || hit.class != Class::Failed)
-                && !latest.iter().any(|seen| seen.is_same_charge(hit))
-                && concerns_us(hit)
-        })?;
+        let (gone, at) = self
+            .observed_charges_newest_first(!adopts)
+            .into_iter()
+            .find(|(hit, _)| {
+                (latest.is_empty() || hit.class != Class::Failed)
+                    && !latest.iter().any(|seen| seen.is_same_charge(hit))
+                    && concerns_us(hit)
+            })?;
         let (name, class, money, at) = (
             &gone.provider_ref,
             gone.class,
             gone.money(),
-            time::dated(at, self.now),
+            time::format_time_dated_unless_today(at, self.now),
         );
         Some(format!(
             "The look-up at {at} found {name} ({class}, {money}), but the latest look-up \
@@ -317,14 +327,14 @@ impl<'a> Case<'a> {
         ))
     }
 
-    /// Returns the latest look-up, or the reason why it cannot be used.
-    fn fresh_evidence(&self) -> Result<&Evidence, String> {
+    /// Returns the latest provider look-up, or the reason why it cannot be used.
+    fn latest_usable_lookup(&self) -> Result<&Evidence, String> {
         let latest = self
             .evidence
             .iter()
             .max_by_key(|evidence| (evidence.started_at, evidence.id));
         let latest = latest.ok_or("No look-up has been made.")?;
-        if let Some(why) = latest.dispute() {
+        if let Some(why) = latest.describe_operator_objection() {
             return Err(why);
         }
         let age = time::age(latest.started_at, self.now);
@@ -335,7 +345,7 @@ impl<'a> Case<'a> {
                 time::format_duration(self.policy.evidence_freshness)
             ));
         }
-        if time::until(latest.started_at, self.now) > self.policy.skew {
+        if time::time_until(latest.started_at, self.now) > self.policy.skew {
             return Err("The time of the last look-up is in the future.".to_owned());
         }
         if self

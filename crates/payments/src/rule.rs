@@ -9,10 +9,10 @@ use super::time::{Instant, Seconds};
 
 /// The maximum number of violations that are read for one rule, as limited by its query. There may
 /// be more.
-pub const MOST_BREACHES: usize = 10_000;
+pub const MAX_VIOLATIONS_PER_RULE: usize = 10_000;
 
-/// The limit in the rule files of release 18f6d9d, which teams can still load with `--queries`.
-const FIRST_RELEASE_LIMIT: usize = 200;
+/// The maximum number of violations in the rule files of release 18f6d9d, which teams can still load with `--queries`.
+const LEGACY_VIOLATION_LIMIT: usize = 200;
 
 #[derive(
     Debug,
@@ -38,10 +38,10 @@ pub enum Severity {
 }
 
 /// The ids of the built-in rules that compare a payment with its order.
-pub const ORDER_RULES: [&str; 2] = ["I17", "I18"];
+pub const PAYMENT_VS_ORDER_RULE_IDS: [&str; 2] = ["I17", "I18"];
 
 /// The id of the built-in rule that compares Adyen's events with the payments.
-pub const EVENT_RULE: &str = "I19";
+pub const ADYEN_EVENT_RULE_ID: &str = "I19";
 
 /// The metadata that a rule's file declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +58,7 @@ pub struct Rule {
 
 /// One violation of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Breach {
+pub struct RuleViolation {
     pub scope: Option<Scope>,
     pub key: Option<Key>,
     pub order: Option<OrderId>,
@@ -69,9 +69,9 @@ pub struct Breach {
     pub detail: String,
 }
 
-impl Breach {
+impl RuleViolation {
     /// Whether the violation names this record, its payment or its order.
-    pub fn names(&self, record: &Record) -> bool {
+    pub fn refers_to_record(&self, record: &Record) -> bool {
         let is_in_scope = self
             .scope
             .as_ref()
@@ -85,7 +85,7 @@ impl Breach {
 /// The range of rows in which a rule has no violations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Reach {
+pub enum RuleCheckCoverage {
     /// The rows changed since this time. Older rows have not been checked.
     Since(Instant),
     /// All rows, when the last pass over them ended.
@@ -101,13 +101,13 @@ pub enum RuleState {
     Holds {
         /// The time of the last check of recent rows.
         checked_at: Instant,
-        reach: Reach,
+        reach: RuleCheckCoverage,
     },
     /// The rule is violated.
     Violated {
         checked_at: Instant,
         /// The rows, at most as many as the query's limit.
-        breaches: Vec<Breach>,
+        breaches: Vec<RuleViolation>,
         /// The time at which the violation was first seen.
         since: Instant,
     },
@@ -127,17 +127,17 @@ pub struct RuleReport {
 }
 
 impl RuleReport {
-    pub fn breaches(&self) -> &[Breach] {
+    pub fn violations(&self) -> &[RuleViolation] {
         match &self.state {
             RuleState::Violated { breaches, .. } => breaches,
             RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => &[],
         }
     }
 
-    /// Returns the time back to which the rule was checked, if older rows are still unchecked.
-    pub fn since(&self) -> Option<Instant> {
+    /// Returns the time back to which rows were checked against the rule, if older rows are still unchecked.
+    pub fn checked_back_to(&self) -> Option<Instant> {
         if let RuleState::Holds {
-            reach: Reach::Since(since),
+            reach: RuleCheckCoverage::Since(since),
             ..
         } = &self.state
         {
@@ -149,18 +149,21 @@ impl RuleReport {
 
     /// Whether the query may have stopped at its row limit, so that there may be more violations.
     pub fn may_be_truncated(&self) -> bool {
-        matches!(self.breaches().len(), FIRST_RELEASE_LIMIT | MOST_BREACHES)
+        matches!(
+            self.violations().len(),
+            LEGACY_VIOLATION_LIMIT | MAX_VIOLATIONS_PER_RULE
+        )
     }
 
     /// Formats the number of violations, such as `3`, or `10000+` if there may be more.
-    pub fn count(&self) -> String {
+    pub fn violation_count_label(&self) -> String {
         let more = if self.may_be_truncated() { "+" } else { "" };
-        format!("{}{more}", self.breaches().len())
+        format!("{}{more}", self.violations().len())
     }
 
     /// Returns the total amount of the violations that were read, by currency.
-    pub fn money(&self) -> Totals {
-        self.breaches()
+    pub fn total_violation_amount(&self) -> Totals {
+        self.violations()
             .iter()
             .filter_map(|breach| breach.money.clone())
             .collect()

@@ -3,33 +3,33 @@
 use chrono::DateTime;
 
 use super::environment::{Environment, EnvironmentKind};
-use super::evidence::{Absence, Class, Evidence, LookupOutcome, Mode, Observed, ObservedMoney};
+use super::evidence::{Absence, ChargeAmounts, Class, Evidence, LookupOutcome, Mode, Observed};
 use super::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
-use super::policy::{Context, Policy, ProviderTerms};
-use super::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
+use super::policy::{Context, Policy, ProviderGuarantees};
+use super::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
 use super::time::{Instant, Seconds};
 
 pub mod any;
 
-/// The moment every sample is seen at.
-pub fn now() -> Instant {
+/// Returns the fixed current time of all test samples.
+pub fn sample_now() -> Instant {
     DateTime::from_timestamp(1_796_000_000, 0).unwrap_or_default()
 }
 
-/// That many seconds before [`now`].
-pub fn ago(seconds: u64) -> Instant {
-    Seconds(seconds).before(now())
+/// Returns the time that is `seconds` seconds before [`sample_now`].
+pub fn seconds_before_sample_now(seconds: u64) -> Instant {
+    Seconds(seconds).before(sample_now())
 }
 
-/// A record whose worker died twenty minutes ago, after the provider was called.
-pub fn stuck() -> RecordDetail {
+/// Returns a sample idempotency record whose worker died twenty minutes ago, after the provider was called.
+pub fn stuck_record_detail() -> RecordDetail {
     RecordDetail {
-        terms: crate::terms::OperationTerms::default(),
+        terms: crate::terms::PaymentMappingDetails::default(),
         record: Record {
             id: RecordId::new("shop-eu", "7Q4K-91ab"),
             order: Some(OrderId::new("ord_88213")),
@@ -38,30 +38,30 @@ pub fn stuck() -> RecordDetail {
             payment_status: Some(PaymentStatus::Unknown),
             recovery_point: Some(RecoveryPoint::ProviderCalled),
             lease: Lease {
-                until: Some(ago(1_200)),
+                until: Some(seconds_before_sample_now(1_200)),
                 holder: Some(Holder::new("pod-a")),
             },
             attempt: Some(Attempt(1)),
             provider: Some(ProviderName::new("acme")),
             provider_ref: None,
             money: Some(Money::new(12_840, "EUR")),
-            first_key_use: Some(ago(1_260)),
-            created_at: ago(1_260),
-            changed_at: ago(1_250),
+            first_key_use: Some(seconds_before_sample_now(1_260)),
+            created_at: seconds_before_sample_now(1_260),
+            changed_at: seconds_before_sample_now(1_250),
             owner: None,
             version: Version::new("9f".repeat(32)),
         },
         fingerprint: None,
         response_code: None,
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
-        last_attempt_at: Some(ago(1_250)),
+        last_attempt_at: Some(seconds_before_sample_now(1_250)),
         siblings: Vec::new(),
         ref_owner: None,
     }
 }
 
 /// A charge that carries the sample record's provider key.
-pub fn hit(provider_ref: &str, class: Class) -> Observed {
+pub fn charge_of_sample_payment(provider_ref: &str, class: Class) -> Observed {
     let took = match class {
         Class::Succeeded
         | Class::Reversed
@@ -78,43 +78,43 @@ pub fn hit(provider_ref: &str, class: Class) -> Observed {
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
         class,
         raw: class.as_str().to_lowercase(),
-        money: ObservedMoney {
+        money: ChargeAmounts {
             amount: 12_840,
             captured: Some(took),
             refunded: Some(if class == Class::Reversed { 12_840 } else { 0 }),
             currency: "EUR".to_owned(),
         },
-        created_at: Some(ago(1_250)),
+        created_at: Some(seconds_before_sample_now(1_250)),
         mode: Some(Mode::Live),
         details: crate::evidence::ChargeDetails::default(),
     }
 }
 
-/// A charge of the same order that carries nothing of the sample record.
-pub fn order_only(provider_ref: &str, class: Class) -> Observed {
+/// Returns a charge of the sample order that carries the payment id and provider key of another payment.
+pub fn charge_matching_order_only(provider_ref: &str, class: Class) -> Observed {
     Observed {
         reference: Some(PaymentId::new("pay_other")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:other")),
-        ..hit(provider_ref, class)
+        ..charge_of_sample_payment(provider_ref, class)
     }
 }
 
-/// A look-up with this outcome, so many seconds ago.
-pub fn asked(seconds: u64, outcome: LookupOutcome) -> Evidence {
+/// Returns a sample provider look-up with the given outcome that started `seconds` seconds ago.
+pub fn lookup_with_outcome(seconds: u64, outcome: LookupOutcome) -> Evidence {
     Evidence {
         id: Some(EvidenceId(1_000_000_i64.saturating_sub_unsigned(seconds))),
         operator: Operator::new("dana"),
         provider: ProviderName::new("acme"),
-        started_at: ago(seconds),
+        started_at: seconds_before_sample_now(seconds),
         outcome,
         steps: Vec::new(),
         disputed: None,
     }
 }
 
-/// A look-up that found these charges.
-pub fn found(seconds: u64, observed: Vec<Observed>) -> Evidence {
-    asked(
+/// Returns a sample provider look-up that found the given charges.
+pub fn lookup_with_charges(seconds: u64, observed: Vec<Observed>) -> Evidence {
+    lookup_with_outcome(
         seconds,
         LookupOutcome::Found {
             observed,
@@ -124,9 +124,9 @@ pub fn found(seconds: u64, observed: Vec<Observed>) -> Evidence {
     )
 }
 
-/// A look-up that found nothing and could not have missed anything.
-pub fn nothing(seconds: u64) -> Evidence {
-    asked(
+/// Returns a sample provider look-up that found no charge and could not have missed one.
+pub fn empty_lookup(seconds: u64) -> Evidence {
+    lookup_with_outcome(
         seconds,
         LookupOutcome::NotFound {
             absence: Absence::Consistent,
@@ -135,9 +135,9 @@ pub fn nothing(seconds: u64) -> Evidence {
     )
 }
 
-/// A provider with keys kept for a day.
-pub fn terms() -> ProviderTerms {
-    ProviderTerms {
+/// Returns the guarantees of a sample provider that remembers idempotency keys for a day.
+pub fn sample_provider_guarantees() -> ProviderGuarantees {
+    ProviderGuarantees {
         key_retention: Some(Seconds(86_400)),
         settle: Seconds(60),
         escalate_after: None,
@@ -145,7 +145,7 @@ pub fn terms() -> ProviderTerms {
 }
 
 /// The context of the operator `dana` in the environment `prod`.
-pub fn context() -> Context {
+pub fn sample_operator_context() -> Context {
     Context {
         environment: Environment {
             name: "prod".to_owned(),
@@ -157,13 +157,15 @@ pub fn context() -> Context {
             approval_limits: [Money::new(1_000_000, "EUR")].into_iter().collect(),
             ..Policy::default()
         },
-        terms: [(ProviderName::new("acme"), terms())].into_iter().collect(),
+        terms: [(ProviderName::new("acme"), sample_provider_guarantees())]
+            .into_iter()
+            .collect(),
     }
 }
 
 /// Another payment of the sample order, paid with this charge.
-pub fn paid(payment: &str, charge: &str) -> Sibling {
-    Sibling {
+pub fn paid_sibling_payment(payment: &str, charge: &str) -> SiblingPayment {
+    SiblingPayment {
         payment: PaymentId::new(payment),
         status: PaymentStatus::Succeeded,
         money: Some(Money::new(12_840, "EUR")),
@@ -173,8 +175,8 @@ pub fn paid(payment: &str, charge: &str) -> Sibling {
     }
 }
 
-/// A charge that names another order, whatever else it carries.
-pub fn foreign(charge: Observed) -> Observed {
+/// Returns the charge with the id of another order, and with everything else unchanged.
+pub fn charge_of_another_order(charge: Observed) -> Observed {
     Observed {
         order: Some(OrderId::new("ord_1")),
         ..charge

@@ -37,7 +37,7 @@ pub enum BreakKind {
 }
 
 impl BreakKind {
-    /// Every kind, in the order of the screen.
+    /// Every kind of settlement break, in the order in which the screen shows them.
     pub const ALL: [Self; 5] = [
         Self::Orphan,
         Self::Duplicate,
@@ -80,7 +80,7 @@ pub struct Break {
 
 /// One fully loaded settlement report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Report {
+pub struct LoadedSettlementReport {
     /// The SHA-256 of the file, in hex: the same file is the same report.
     pub hash: String,
     pub name: String,
@@ -104,7 +104,7 @@ pub struct Report {
 /// Every report that counts, newest first, and every break that is open.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reconciliation {
-    pub reports: Vec<Report>,
+    pub reports: Vec<LoadedSettlementReport>,
     pub breaks: Vec<Break>,
     /// Whether the query reached its row limit, so that more breaks may be open.
     #[serde(default)]
@@ -113,7 +113,7 @@ pub struct Reconciliation {
 
 impl Reconciliation {
     /// Formats the number of open breaks, such as `3`, or `10000+` if there may be more.
-    pub fn count(&self) -> String {
+    pub fn break_count_label(&self) -> String {
         let more = if self.is_truncated { "+" } else { "" };
         format!("{}{more}", self.breaks.len())
     }

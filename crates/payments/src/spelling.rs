@@ -1,8 +1,8 @@
 //! Whether two texts name the same order: a shop, its payment service and the provider often spell one differently.
 
-/// The result of comparing two order names.
+/// The result of comparing two order ids that may be spelled differently.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Spelling {
+pub enum OrderIdSimilarity {
     Same,
     /// Probably one order, spelled differently: `#1001` and `1001`, `a-1` and `A-1`, `S42-2` and `S42`.
     /// Never proof that it is the same order, and never proof that it is another one.
@@ -10,16 +10,16 @@ pub enum Spelling {
     Other,
 }
 
-/// Compares two order names. Unclear cases are [`Spelling::Similar`], because a charge that is
-/// wrongly attributed to another order would be overlooked.
-pub fn same_order(one: &str, other: &str) -> Spelling {
+/// Compares two order ids. Unclear cases are [`OrderIdSimilarity::Similar`], because a charge that is wrongly
+/// attributed to another order would be overlooked.
+pub fn compare_order_ids(one: &str, other: &str) -> OrderIdSimilarity {
     if one == other {
-        return Spelling::Same;
+        return OrderIdSimilarity::Same;
     }
-    if bare(one) == bare(other) {
-        return Spelling::Similar;
+    if lowercase_alphanumerics(one) == lowercase_alphanumerics(other) {
+        return OrderIdSimilarity::Similar;
     }
-    let (one, other) = (parts(one), parts(other));
+    let (one, other) = (split_words_and_numbers(one), split_words_and_numbers(other));
     let (short, long) = if one.len() <= other.len() {
         (one, other)
     } else {
@@ -28,14 +28,14 @@ pub fn same_order(one: &str, other: &str) -> Spelling {
     // A name without letters or digits cannot rule out a match.
     let added = short.is_empty() || long.windows(short.len()).any(|run| run == short.as_slice());
     if added {
-        Spelling::Similar
+        OrderIdSimilarity::Similar
     } else {
-        Spelling::Other
+        OrderIdSimilarity::Other
     }
 }
 
-/// Only the letters and digits, in one case.
-fn bare(name: &str) -> String {
+/// Returns only the letters and digits of a name, in lower case.
+fn lowercase_alphanumerics(name: &str) -> String {
     name.chars()
         .filter(|sign| sign.is_alphanumeric())
         .flat_map(char::to_lowercase)
@@ -43,17 +43,18 @@ fn bare(name: &str) -> String {
 }
 
 /// Splits a name into words and numbers, ignoring case, punctuation and leading zeros.
-fn parts(name: &str) -> Vec<String> {
+fn split_words_and_numbers(name: &str) -> Vec<String> {
     let words = name
         .split(|sign: char| !sign.is_alphanumeric())
         .filter(|word| !word.is_empty());
     words
-        .flat_map(|word| letters_and_number(&word.to_lowercase()))
+        .flat_map(|word| split_prefix_and_number(&word.to_lowercase()))
         .collect()
 }
 
-/// `o1001` is a prefix and a number. Anything more mixed, such as a group of a UUID, stays whole.
-fn letters_and_number(word: &str) -> Vec<String> {
+/// Splits a word such as `o1001` into its prefix and its number. A word that mixes letters and digits in another way,
+/// such as a group of a UUID, stays whole.
+fn split_prefix_and_number(word: &str) -> Vec<String> {
     let number = word.trim_start_matches(char::is_alphabetic);
     if number.is_empty() || !number.chars().all(|digit| digit.is_ascii_digit()) {
         return vec![word.to_owned()];

@@ -9,45 +9,51 @@ mod rows;
 
 use serde::{Deserialize, Serialize};
 
-use super::application::{Application, StepFacts};
+use super::application::{FinishTemplateRowValues, FinishViaApplicationConfig};
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
 
-pub use order_effect::OrderEffect;
-pub use rows::{DatabaseLimit, KeyPayment, OrderFacts, OrderStanding, RowFacts};
+pub use order_effect::ResumeEffectOnOrder;
+pub use rows::{
+    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameKey,
+    RowDataForResumeChecks,
+};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OperationTerms {
-    pub adopt: Finisher,
+pub struct PaymentMappingDetails {
+    pub adopt: ResumeExecutor,
     /// The party that marks it as failed, as reversed or as not charged.
-    pub fail: Finisher,
+    pub fail: ResumeExecutor,
     #[serde(default)]
-    pub direct_writes: DirectWrites,
-    pub hold: HoldKind,
-    pub orders: Orders,
-    pub payment_row: PaymentRow,
+    pub direct_writes: DirectWriteSupport,
+    pub hold: OperatorHoldKind,
+    pub orders: OrderPaymentModel,
+    pub payment_row: PaymentRowInsertTiming,
     /// The time after its lease in which a worker may still overwrite a resume. `None` if its last
     /// write is guarded.
     pub worker_life: Option<Seconds>,
-    #[serde(default, skip_serializing_if = "StagingCharges::is_test")]
-    pub staging_charges: StagingCharges,
+    #[serde(
+        default,
+        skip_serializing_if = "ChargeModesAllowedInStaging::is_test_only"
+    )]
+    pub staging_charges: ChargeModesAllowedInStaging,
     /// Other operations whose provider key was seen on a charge that seemed to be this one's.
-    pub key_owners: Vec<KeyOwner>,
+    pub key_owners: Vec<ProviderKeyOwner>,
     /// The application's own step, where the mapping declares one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub application: Option<Box<Application>>,
-    #[serde(default, skip_serializing_if = "StepFacts::is_empty")]
-    pub step_facts: StepFacts,
-    #[serde(default, skip_serializing_if = "RowFacts::is_empty")]
-    pub rows: RowFacts,
+    pub application: Option<Box<FinishViaApplicationConfig>>,
+    #[serde(default, skip_serializing_if = "FinishTemplateRowValues::is_empty")]
+    pub step_facts: FinishTemplateRowValues,
+    #[serde(default, skip_serializing_if = "RowDataForResumeChecks::is_empty")]
+    pub rows: RowDataForResumeChecks,
     /// The mapping that plans are bound to. `None` if schema `unstuck` is not installed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mapping: Option<MappingVersion>,
+    pub mapping: Option<TableMappingVersion>,
 }
 
 /// Identifies a mapping with its `[finish]`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MappingVersion {
+pub struct TableMappingVersion {
     /// The hash of the installed functions, which the database compares with its own.
     pub installed: String,
     /// The hash of the roles and of the application's step.
@@ -57,7 +63,7 @@ pub struct MappingVersion {
 /// Whether the configuration could let the installed function write the service's rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum DirectWrites {
+pub enum DirectWriteSupport {
     /// `[schemas.NAME.finish]` turns them on; `schema` is that name.
     Possible { schema: String },
     /// The mapping reads a view, a SELECT or a foreign table, the server is Citus, or the application has a step of its own.
@@ -65,9 +71,10 @@ pub enum DirectWrites {
     Impossible,
 }
 
-impl DirectWrites {
-    /// The sentence that tells an operator how to turn direct writes on, if that is possible.
-    pub fn advice(&self) -> Option<String> {
+impl DirectWriteSupport {
+    /// Returns the sentence that tells an operator how to let unstuck write the service's rows directly, if that is
+    /// possible.
+    pub fn how_to_enable(&self) -> Option<String> {
         match self {
             Self::Possible { schema } => Some(format!(
                 "To let unstuck write the rows itself, set `adopt` and `fail` under \
@@ -81,32 +88,32 @@ impl DirectWrites {
 /// The party that carries out a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Finisher {
+pub enum ResumeExecutor {
     /// The decision is stored and waits for the team's service.
     Service,
     /// The installed function writes the rows at once.
-    Function(Writes),
+    Function(RowWritesOnResume),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Writes {
+pub struct RowWritesOnResume {
     pub raises_attempt: bool,
-    pub payment: PaymentWrite,
-    pub record: RecordWrite,
+    pub payment: PaymentRowWriteOnResume,
+    pub record: IdempotencyRecordWrite,
     #[serde(default)]
-    pub order: ColumnWrite,
+    pub order: ColumnWriteOnResume,
     /// Whether the step renews the record's `expires_at`.
     #[serde(default)]
-    pub expiry: ColumnWrite,
+    pub expiry: ColumnWriteOnResume,
     /// Whether the step stores the charge's id in one of the operation's rows.
     #[serde(default)]
-    pub charge: ColumnWrite,
+    pub charge: ColumnWriteOnResume,
 }
 
 /// Whether a step of `[finish]` sets something.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ColumnWrite {
+pub enum ColumnWriteOnResume {
     #[default]
     None,
     Written,
@@ -116,7 +123,7 @@ pub enum ColumnWrite {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PaymentWrite {
+pub enum PaymentRowWriteOnResume {
     /// The operation has no payment row, and none is inserted.
     None,
     /// The step writes no payment row for any operation.
@@ -131,7 +138,7 @@ pub enum PaymentWrite {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum RecordWrite {
+pub enum IdempotencyRecordWrite {
     None,
     /// The record becomes done, with this response code where the mapping sets one.
     Done {
@@ -141,7 +148,7 @@ pub enum RecordWrite {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum HoldKind {
+pub enum OperatorHoldKind {
     /// A hold is written into the service's lease and keeps its workers away.
     Lease,
     /// A hold keeps only operators and recoverers away.
@@ -153,7 +160,7 @@ pub enum HoldKind {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Orders {
+pub enum OrderPaymentModel {
     NotMapped,
     #[default]
     PaidOnce,
@@ -165,15 +172,15 @@ pub enum Orders {
 /// database that was installed as another kind, and so needs fewer approvals.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum StagingCharges {
+pub enum ChargeModesAllowedInStaging {
     #[default]
     Test,
     /// The database is a copy of production, so its payments have live charges.
     TestOrLive,
 }
 
-impl StagingCharges {
-    pub fn is_test(&self) -> bool {
+impl ChargeModesAllowedInStaging {
+    pub fn is_test_only(&self) -> bool {
         *self == Self::Test
     }
 }
@@ -181,7 +188,7 @@ impl StagingCharges {
 /// The point at which the service writes its payment row.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PaymentRow {
+pub enum PaymentRowInsertTiming {
     /// Before it calls the provider. A record without one cannot be finished.
     #[default]
     First,
@@ -190,51 +197,51 @@ pub enum PaymentRow {
 
 /// The operation that a provider key belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyOwner {
+pub struct ProviderKeyOwner {
     pub provider_key: ProviderKey,
     pub id: RecordId,
     pub order: Option<OrderId>,
 }
 
-impl Default for OperationTerms {
+impl Default for PaymentMappingDetails {
     fn default() -> Self {
         let with_code = |code| {
-            let record = RecordWrite::Done { code: Some(code) };
-            Finisher::Function(Writes {
+            let record = IdempotencyRecordWrite::Done { code: Some(code) };
+            ResumeExecutor::Function(RowWritesOnResume {
                 raises_attempt: true,
-                payment: PaymentWrite::Update,
+                payment: PaymentRowWriteOnResume::Update,
                 record,
-                order: ColumnWrite::None,
-                expiry: ColumnWrite::None,
-                charge: ColumnWrite::Written,
+                order: ColumnWriteOnResume::None,
+                expiry: ColumnWriteOnResume::None,
+                charge: ColumnWriteOnResume::Written,
             })
         };
         Self {
             adopt: with_code(201),
             fail: with_code(402),
-            direct_writes: DirectWrites::default(),
-            hold: HoldKind::Lease,
-            orders: Orders::default(),
-            payment_row: PaymentRow::default(),
+            direct_writes: DirectWriteSupport::default(),
+            hold: OperatorHoldKind::Lease,
+            orders: OrderPaymentModel::default(),
+            payment_row: PaymentRowInsertTiming::default(),
             worker_life: None,
-            staging_charges: StagingCharges::Test,
+            staging_charges: ChargeModesAllowedInStaging::Test,
             key_owners: Vec::new(),
             application: None,
-            step_facts: StepFacts::default(),
-            rows: RowFacts::default(),
+            step_facts: FinishTemplateRowValues::default(),
+            rows: RowDataForResumeChecks::default(),
             mapping: None,
         }
     }
 }
 
-impl OperationTerms {
-    /// Whether the service answers a decline in its record alone, and keeps no payment row for it.
-    pub fn fails_without_payment(&self) -> bool {
+impl PaymentMappingDetails {
+    /// Returns true if the service stores a decline only in its idempotency record, and keeps no payment row for it.
+    pub fn fails_without_payment_row(&self) -> bool {
         matches!(
             self.fail,
-            Finisher::Function(Writes {
-                payment: PaymentWrite::Never,
-                record: RecordWrite::Done { .. },
+            ResumeExecutor::Function(RowWritesOnResume {
+                payment: PaymentRowWriteOnResume::Never,
+                record: IdempotencyRecordWrite::Done { .. },
                 ..
             })
         )

@@ -23,27 +23,27 @@ pub mod page;
 pub mod wide;
 
 /// The longest single value shown anywhere, in characters. The rest is counted, not shown.
-pub const LONGEST_VALUE: usize = 2_000;
+pub const MAX_DISPLAYED_VALUE_CHARS: usize = 2_000;
 
-/// Combining marks one character may carry; further ones are written out.
-const MARKS_PER_CHARACTER: usize = 4;
+/// The maximum number of combining marks on one character. Further marks are written as escapes.
+const MAX_COMBINING_MARKS: usize = 4;
 
-/// Bytes in lower-case hex, such as a hash.
-pub fn hex(bytes: &[u8]) -> String {
+/// Encodes bytes, such as a hash, as lower-case hex.
+pub fn encode_hex(bytes: &[u8]) -> String {
     bytes
         .iter()
         .fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"))
 }
 
-/// Makes hidden and active characters visible. Safe to apply twice.
+/// Escapes hidden and control characters in untrusted text, so that they are visible. It is safe to apply twice.
 pub fn safe_text(raw: &str) -> Cow<'_, str> {
-    safe_text_in(raw, Charset::Unicode)
+    safe_text_for_charset(raw, Charset::Unicode)
 }
 
-/// [`safe_text`] for a value of unknown length: after [`LONGEST_VALUE`] characters the rest is
+/// [`safe_text`] for a value of unknown length: after [`MAX_DISPLAYED_VALUE_CHARS`] characters the rest is
 /// counted instead of shown.
-pub fn safe_value(raw: &str) -> Cow<'_, str> {
-    match raw.char_indices().nth(LONGEST_VALUE) {
+pub fn safe_truncated_text(raw: &str) -> Cow<'_, str> {
+    match raw.char_indices().nth(MAX_DISPLAYED_VALUE_CHARS) {
         None => safe_text(raw),
         Some((at, _)) => {
             let (head, rest) = raw.split_at(at);
@@ -57,7 +57,7 @@ pub fn safe_value(raw: &str) -> Cow<'_, str> {
 }
 
 /// [`safe_text`] for a given character set: in ASCII, every other character is written out too.
-pub fn safe_text_in(raw: &str, charset: Charset) -> Cow<'_, str> {
+pub fn safe_text_for_charset(raw: &str, charset: Charset) -> Cow<'_, str> {
     if raw.bytes().all(|b| (0x20..0x7f).contains(&b)) {
         return Cow::Borrowed(raw);
     }
@@ -65,23 +65,23 @@ pub fn safe_text_in(raw: &str, charset: Charset) -> Cow<'_, str> {
     let mut marks = 0;
     let mut has_base = false;
     for c in raw.chars() {
-        if !c.is_control() && c.width() == Some(0) && !hidden(c) {
+        if !c.is_control() && c.width() == Some(0) && !is_hidden_character(c) {
             marks += 1;
-            if has_base && marks <= MARKS_PER_CHARACTER && charset == Charset::Unicode {
+            if has_base && marks <= MAX_COMBINING_MARKS && charset == Charset::Unicode {
                 out.push(c);
             } else {
-                escape(&mut out, c);
+                push_code_point_escape(&mut out, c);
             }
             continue;
         }
         marks = 0;
-        has_base = push_visible(&mut out, c, charset);
+        has_base = push_visible_char(&mut out, c, charset);
     }
     Cow::Owned(out)
 }
 
-/// Writes one non-combining character; true when a mark may follow it.
-fn push_visible(out: &mut String, c: char, charset: Charset) -> bool {
+/// Appends one non-combining character, escaped if necessary. Returns true if a combining mark may follow it.
+fn push_visible_char(out: &mut String, c: char, charset: Charset) -> bool {
     match (c, charset) {
         ('\u{1b}', Charset::Unicode) => out.push('␛'),
         ('\u{1b}', Charset::Ascii) => out.push_str("<ESC>"),
@@ -92,14 +92,14 @@ fn push_visible(out: &mut String, c: char, charset: Charset) -> bool {
             out.push(char::from_u32(0x2400 + u32::from(c)).unwrap_or('\u{fffd}'));
         }
         ('\u{7f}', Charset::Unicode) => out.push('␡'),
-        _ if c.is_control() || hidden(c) => {
-            escape(out, c);
+        _ if c.is_control() || is_hidden_character(c) => {
+            push_code_point_escape(out, c);
             return false;
         }
         _ if charset == Charset::Ascii && !c.is_ascii() => {
-            match crate::text::glyphs::ascii_of(c) {
+            match crate::text::glyphs::ascii_replacement(c) {
                 Some(plain) => out.push(plain),
-                None => escape(out, c),
+                None => push_code_point_escape(out, c),
             }
             return false;
         }
@@ -111,14 +111,14 @@ fn push_visible(out: &mut String, c: char, charset: Charset) -> bool {
     false
 }
 
-fn escape(out: &mut String, c: char) {
+fn push_code_point_escape(out: &mut String, c: char) {
     let _ = write!(out, "<{:04X}>", u32::from(c));
 }
 
 /// Characters that change how others look, or look like nothing: direction controls, format and
 /// zero-width characters, variation selectors, tags, fillers, odd spaces and line separators,
 /// private use and non-characters.
-fn hidden(c: char) -> bool {
+fn is_hidden_character(c: char) -> bool {
     matches!(u32::from(c),
         0x00A0 | 0x00AD | 0x034F | 0x0600..=0x0605 | 0x061C | 0x06DD | 0x070F | 0x0890 | 0x0891
         | 0x08E2 | 0x115F | 0x1160 | 0x1680 | 0x17B4 | 0x17B5 | 0x180B..=0x180F
@@ -129,7 +129,7 @@ fn hidden(c: char) -> bool {
 }
 
 /// Converts a file whose lines all end in a carriage return alone, as old Mac programs write them.
-pub fn with_line_feeds(text: &str) -> std::borrow::Cow<'_, str> {
+pub fn convert_cr_line_endings(text: &str) -> std::borrow::Cow<'_, str> {
     if text.trim_end_matches('\n').contains('\n') || !text.contains('\r') {
         text.into()
     } else {

@@ -18,8 +18,8 @@ pub struct Now(pub Instant);
 pub struct Seconds(pub u64);
 
 impl Seconds {
-    /// As a difference of instants.
-    pub fn delta(self) -> TimeDelta {
+    /// Converts the duration to a `TimeDelta`, the type of a difference between two instants.
+    pub fn to_time_delta(self) -> TimeDelta {
         i64::try_from(self.0)
             .ok()
             .and_then(TimeDelta::try_seconds)
@@ -29,14 +29,14 @@ impl Seconds {
     /// Adds this duration to `instant`, saturating at the maximum time.
     pub fn after(self, instant: Instant) -> Instant {
         instant
-            .checked_add_signed(self.delta())
+            .checked_add_signed(self.to_time_delta())
             .unwrap_or(DateTime::<Utc>::MAX_UTC)
     }
 
     /// Subtracts this duration from `instant`, saturating at the minimum time.
     pub fn before(self, instant: Instant) -> Instant {
         instant
-            .checked_sub_signed(self.delta())
+            .checked_sub_signed(self.to_time_delta())
             .unwrap_or(DateTime::<Utc>::MIN_UTC)
     }
 }
@@ -48,12 +48,12 @@ pub fn age(then: Instant, now: Instant) -> Seconds {
 }
 
 /// Returns the time until `then`, or zero if it has passed.
-pub fn until(then: Instant, now: Instant) -> Seconds {
+pub fn time_until(then: Instant, now: Instant) -> Seconds {
     age(now, then)
 }
 
-/// A time as files and commands write it: `2026-03-02 09:00:11Z`.
-pub fn stamp(at: Instant) -> String {
+/// Formats a time as files and commands write it: `2026-03-02 09:00:11Z`.
+pub fn format_timestamp(at: Instant) -> String {
     at.format("%Y-%m-%d %H:%M:%SZ").to_string()
 }
 
@@ -73,7 +73,7 @@ pub fn format_duration(length: Seconds) -> String {
 }
 
 /// Formats a rounded duration for a sentence: `37 s`, `22 min`, `3 h 10 min`, `4 days`.
-pub fn spoken(length: Seconds) -> String {
+pub fn format_duration_for_prose(length: Seconds) -> String {
     let (hours, minutes) = (length.0 / 3_600, length.0 / 60);
     match length.0 {
         0..60 => format!("{} s", length.0),
@@ -87,25 +87,25 @@ pub fn spoken(length: Seconds) -> String {
 }
 
 /// The time of day with seconds: `14:03:27Z`.
-pub fn clock(instant: Instant) -> String {
-    if let Some(end) = end_of_time(instant) {
+pub fn format_time_of_day(instant: Instant) -> String {
+    if let Some(end) = infinite_timestamp_label(instant) {
         return end.to_owned();
     }
     instant.format("%H:%M:%SZ").to_string()
 }
 
 /// The time of day with seconds, and with its date unless that is the date of `now`.
-pub fn dated(instant: Instant, now: Instant) -> String {
-    if end_of_time(instant).is_some() || instant.date_naive() == now.date_naive() {
-        clock(instant)
+pub fn format_time_dated_unless_today(instant: Instant, now: Instant) -> String {
+    if infinite_timestamp_label(instant).is_some() || instant.date_naive() == now.date_naive() {
+        format_time_of_day(instant)
     } else {
-        stamp(instant)
+        format_timestamp(instant)
     }
 }
 
 /// The time of day without seconds, and with its date unless that is the date of `now`.
-pub fn since(instant: Instant, now: Instant) -> String {
-    if let Some(end) = end_of_time(instant) {
+pub fn format_hh_mm_dated_unless_today(instant: Instant, now: Instant) -> String {
+    if let Some(end) = infinite_timestamp_label(instant) {
         return end.to_owned();
     }
     if instant.date_naive() == now.date_naive() {
@@ -116,7 +116,7 @@ pub fn since(instant: Instant, now: Instant) -> String {
 }
 
 /// Returns a label for PostgreSQL's infinite timestamps, for which a date would be misleading.
-fn end_of_time(instant: Instant) -> Option<&'static str> {
+fn infinite_timestamp_label(instant: Instant) -> Option<&'static str> {
     if instant == Instant::MAX_UTC {
         Some("for ever")
     } else if instant == Instant::MIN_UTC {

@@ -18,7 +18,7 @@ pub struct TimelineEntry {
 }
 
 impl TimelineEntry {
-    /// Whether the entry's text reports a failure.
+    /// Whether the timeline entry's text reports a failure.
     pub fn is_error(&self) -> bool {
         let what = self.what.to_lowercase();
         [

@@ -28,26 +28,26 @@ use x509_cert::ext::pkix::{BasicConstraints, SubjectAltName};
 use x509_cert::spki::{AlgorithmIdentifierOwned, SubjectPublicKeyInfoOwned};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Check {
+pub(super) enum CertificateCheckLevel {
     Nothing,
     Authority,
     AuthorityAndName,
 }
 
 #[derive(Debug)]
-pub(super) struct Verifier {
-    check: Check,
+pub(super) struct LibpqCertVerifier {
+    check: CertificateCheckLevel,
     authorities: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
-    /// The origin of the trusted certificates, for messages.
+    /// A description of where the trusted certificates come from, for error messages.
     source: String,
     host: String,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl Verifier {
+impl LibpqCertVerifier {
     pub(super) fn new(
-        check: Check,
+        check: CertificateCheckLevel,
         authorities: Vec<CertificateDer<'static>>,
         source: String,
         host: &str,
@@ -67,7 +67,7 @@ impl Verifier {
     }
 
     /// Checks that the certificate was signed by a trusted authority, or is itself trusted.
-    fn is_vouched_for(
+    fn verify_trusted_issuer(
         &self,
         der: &CertificateDer<'_>,
         certificate: &Certificate,
@@ -88,21 +88,22 @@ impl Verifier {
         match judged {
             Ok(()) => Ok(()),
             Err(_)
-                if is_in_date(certificate, now)
-                    && (is_listed() || is_old && self.signed_old(certificate, now)) =>
+                if is_within_validity_period(certificate, now)
+                    && (is_listed()
+                        || is_old && self.is_trusted_v1_certificate(certificate, now)) =>
             {
                 Ok(())
             }
-            Err(why) => Err(self.refused(&why, certificate, now)),
+            Err(why) => Err(self.explain_rejected_certificate(&why, certificate, now)),
         }
     }
 
     /// Returns true if a trusted authority signed this X.509 v1 certificate.
-    fn signed_old(&self, certificate: &Certificate, now: UnixTime) -> bool {
+    fn is_trusted_v1_certificate(&self, certificate: &Certificate, now: UnixTime) -> bool {
         let Ok(signed) = certificate.tbs_certificate().to_der() else {
             return false;
         };
-        let algorithm = contents(certificate.signature_algorithm());
+        let algorithm = encode_algorithm_id(certificate.signature_algorithm());
         let algorithms = self
             .algorithms
             .all
@@ -115,9 +116,9 @@ impl Verifier {
             .any(|authority| {
                 let known = authority.tbs_certificate();
                 known.subject() == certificate.tbs_certificate().issuer()
-                    && may_sign(&authority)
-                    && is_in_date(&authority, now)
-                    && fits(
+                    && may_sign_certificates(&authority)
+                    && is_within_validity_period(&authority, now)
+                    && is_valid_signature(
                         &algorithms,
                         known.subject_public_key_info(),
                         &signed,
@@ -126,7 +127,12 @@ impl Verifier {
             })
     }
 
-    fn refused(&self, why: &Error, certificate: &Certificate, now: UnixTime) -> Error {
+    fn explain_rejected_certificate(
+        &self,
+        why: &Error,
+        certificate: &Certificate,
+        now: UnixTime,
+    ) -> Error {
         let tbs = certificate.tbs_certificate();
         let source = &self.source;
         let stranger = [
@@ -135,8 +141,8 @@ impl Verifier {
         ]
         .map(Error::InvalidCertificate);
         let unknown =
-            stranger.contains(why) || !is_v3(certificate) || tbs.issuer() == tbs.subject();
-        Error::General(if !is_in_date(certificate, now) {
+            stranger.contains(why) || !is_x509_v3(certificate) || tbs.issuer() == tbs.subject();
+        Error::General(if !is_within_validity_period(certificate, now) {
             let validity = tbs.validity();
             format!(
                 "the server's certificate is only valid from {} to {}: renew it on the \
@@ -154,9 +160,9 @@ impl Verifier {
         })
     }
 
-    fn has_the_name(&self, certificate: &Certificate) -> Result<(), Error> {
-        let names = names(certificate);
-        if names.iter().any(|name| is_name_of(name, &self.host)) {
+    fn verify_host_name(&self, certificate: &Certificate) -> Result<(), Error> {
+        let names = certificate_host_names(certificate);
+        if names.iter().any(|name| name_matches_host(name, &self.host)) {
             return Ok(());
         }
         Err(Error::General(format!(
@@ -172,7 +178,7 @@ impl Verifier {
     }
 }
 
-impl ServerCertVerifier for Verifier {
+impl ServerCertVerifier for LibpqCertVerifier {
     fn verify_server_cert(
         &self,
         der: &CertificateDer<'_>,
@@ -181,11 +187,11 @@ impl ServerCertVerifier for Verifier {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if self.check != Check::Nothing {
-            let certificate = read(der)?;
-            self.is_vouched_for(der, &certificate, others, now)?;
-            if self.check == Check::AuthorityAndName {
-                self.has_the_name(&certificate)?;
+        if self.check != CertificateCheckLevel::Nothing {
+            let certificate = parse_certificate(der)?;
+            self.verify_trusted_issuer(der, &certificate, others, now)?;
+            if self.check == CertificateCheckLevel::AuthorityAndName {
+                self.verify_host_name(&certificate)?;
             }
         }
         Ok(ServerCertVerified::assertion())
@@ -198,10 +204,10 @@ impl ServerCertVerifier for Verifier {
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         // Without verifying the certificate, proof that the server holds its key is of no use.
-        if self.check == Check::Nothing {
+        if self.check == CertificateCheckLevel::Nothing {
             return Ok(HandshakeSignatureValid::assertion());
         }
-        let certificate = read(der)?;
+        let certificate = parse_certificate(der)?;
         let key = certificate.tbs_certificate().subject_public_key_info();
         let algorithms = self
             .algorithms
@@ -209,7 +215,9 @@ impl ServerCertVerifier for Verifier {
             .iter()
             .find(|(scheme, _)| *scheme == signed.scheme);
         match algorithms {
-            Some((_, algorithms)) if fits(algorithms, key, message, signed.signature()) => {
+            Some((_, algorithms))
+                if is_valid_signature(algorithms, key, message, signed.signature()) =>
+            {
                 Ok(HandshakeSignatureValid::assertion())
             }
             Some(_) => Err(CertificateError::BadSignature.into()),
@@ -223,10 +231,10 @@ impl ServerCertVerifier for Verifier {
         der: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        if self.check == Check::Nothing {
+        if self.check == CertificateCheckLevel::Nothing {
             return Ok(HandshakeSignatureValid::assertion());
         }
-        let key = read(der)?
+        let key = parse_certificate(der)?
             .tbs_certificate()
             .subject_public_key_info()
             .to_der();
@@ -240,16 +248,16 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-type Algorithm = &'static dyn rustls::pki_types::SignatureVerificationAlgorithm;
+type SignatureCheckAlgorithm = &'static dyn rustls::pki_types::SignatureVerificationAlgorithm;
 
 /// Returns true if the key made the signature, with one of the algorithms that suit the key.
-fn fits(
-    algorithms: &[Algorithm],
+fn is_valid_signature(
+    algorithms: &[SignatureCheckAlgorithm],
     key: &SubjectPublicKeyInfoOwned,
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let kind = contents(&key.algorithm);
+    let kind = encode_algorithm_id(&key.algorithm);
     algorithms
         .iter()
         .filter(|algorithm| algorithm.public_key_alg_id().as_ref() == kind)
@@ -261,7 +269,7 @@ fn fits(
 }
 
 /// Encodes an algorithm as rustls does, without the two bytes that start the DER sequence.
-fn contents(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
+fn encode_algorithm_id(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
     algorithm
         .to_der()
         .ok()
@@ -269,7 +277,7 @@ fn contents(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
         .unwrap_or_default()
 }
 
-fn read(der: &CertificateDer<'_>) -> Result<Certificate, Error> {
+fn parse_certificate(der: &CertificateDer<'_>) -> Result<Certificate, Error> {
     Certificate::from_der(der).map_err(|why| {
         Error::General(format!(
             "the server's certificate cannot be parsed ({why}): create a new one on the \
@@ -278,19 +286,19 @@ fn read(der: &CertificateDer<'_>) -> Result<Certificate, Error> {
     })
 }
 
-fn is_v3(certificate: &Certificate) -> bool {
+fn is_x509_v3(certificate: &Certificate) -> bool {
     certificate.tbs_certificate().version() == Version::V3
 }
 
 /// Returns true if a certificate may sign others. X.509 v1 has no field that forbids it.
-fn may_sign(certificate: &Certificate) -> bool {
+fn may_sign_certificates(certificate: &Certificate) -> bool {
     let constraints = certificate
         .tbs_certificate()
         .get_extension::<BasicConstraints>();
-    !is_v3(certificate) || matches!(constraints, Ok(Some((_, constraints))) if constraints.ca)
+    !is_x509_v3(certificate) || matches!(constraints, Ok(Some((_, constraints))) if constraints.ca)
 }
 
-fn is_in_date(certificate: &Certificate, now: UnixTime) -> bool {
+fn is_within_validity_period(certificate: &Certificate, now: UnixTime) -> bool {
     let validity = certificate.tbs_certificate().validity();
     let (from, to) = (
         validity.not_before.to_unix_duration(),
@@ -301,7 +309,7 @@ fn is_in_date(certificate: &Certificate, now: UnixTime) -> bool {
 
 /// Returns the host names and IP addresses of a certificate. As in libpq, the common name counts
 /// only if there are none.
-fn names(certificate: &Certificate) -> Vec<String> {
+fn certificate_host_names(certificate: &Certificate) -> Vec<String> {
     let tbs = certificate.tbs_certificate();
     let listed = tbs
         .get_extension::<SubjectAltName>()
@@ -309,7 +317,7 @@ fn names(certificate: &Certificate) -> Vec<String> {
         .flatten()
         .map(|(_, names)| names.0)
         .unwrap_or_default();
-    let listed: Vec<String> = listed.iter().filter_map(listed_name).collect();
+    let listed: Vec<String> = listed.iter().filter_map(alt_name_text).collect();
     if listed.is_empty() {
         return tbs
             .subject()
@@ -327,7 +335,7 @@ fn names(certificate: &Certificate) -> Vec<String> {
     clippy::wildcard_enum_match_arm,
     reason = "a server has no other kinds of names"
 )]
-fn listed_name(name: &GeneralName) -> Option<String> {
+fn alt_name_text(name: &GeneralName) -> Option<String> {
     match name {
         GeneralName::DnsName(name) => Some(name.to_string()),
         GeneralName::IpAddress(bytes) => {
@@ -342,7 +350,7 @@ fn listed_name(name: &GeneralName) -> Option<String> {
 }
 
 /// Matches a host against a name. A wildcard such as `*.example.com` covers exactly one label.
-fn is_name_of(name: &str, host: &str) -> bool {
+fn name_matches_host(name: &str, host: &str) -> bool {
     if let Ok(address) = host.parse::<IpAddr>() {
         return name.parse() == Ok(address);
     }
@@ -359,9 +367,9 @@ mod tests {
 
     #[test]
     fn a_star_stands_for_one_part_of_a_name() {
-        assert!(is_name_of("*.Example.com", "db.example.COM"));
-        assert!(is_name_of("db.example.com", "db.example.com"));
-        assert!(is_name_of("::1", "0:0:0:0:0:0:0:1"));
+        assert!(name_matches_host("*.Example.com", "db.example.COM"));
+        assert!(name_matches_host("db.example.com", "db.example.com"));
+        assert!(name_matches_host("::1", "0:0:0:0:0:0:0:1"));
         for (name, host) in [
             ("*.example.com", "a.db.example.com"),
             ("*.example.com", "example.com"),
@@ -369,7 +377,7 @@ mod tests {
             ("*.com", "com"),
             ("db", "db.example.com"),
         ] {
-            assert!(!is_name_of(name, host), "{name} {host}");
+            assert!(!name_matches_host(name, host), "{name} {host}");
         }
     }
 }

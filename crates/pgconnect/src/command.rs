@@ -6,15 +6,15 @@ use std::time::Duration;
 use secrecy::SecretString;
 use tokio::process::Command;
 
-/// Cloud tools take seconds to start, and more to renew a login.
+/// The time limit of the password command. Cloud tools take seconds to start, and longer to renew a login.
 pub const PASSWORD_COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The characters that only a shell understands.
-const SHELL: &[char] = &[
+/// The characters whose presence means that a command line has to be run by a shell.
+const SHELL_METACHARACTERS: &[char] = &[
     '|', '&', ';', '<', '>', '(', ')', '$', '`', '*', '?', '~', '{', '#', '\n',
 ];
 
-/// A command that was read; it has not run.
+/// A parsed command that prints the database password. Parsing it does not run it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PasswordCommand {
     program: String,
@@ -31,7 +31,7 @@ impl PasswordCommand {
         let (program, arguments) = words
             .split_first()
             .ok_or("the command is empty. Name the program that prints the password")?;
-        if line.contains(SHELL) || program.contains('=') {
+        if line.contains(SHELL_METACHARACTERS) || program.contains('=') {
             return Ok(Self {
                 program: "sh".to_owned(),
                 arguments: vec!["-c".to_owned(), line.to_owned()],
@@ -66,7 +66,7 @@ impl PasswordCommand {
             }
         };
         let printed = String::from_utf8_lossy(&ran.stdout).trim().to_owned();
-        let complaint = complaint(&String::from_utf8_lossy(&ran.stderr), &printed);
+        let complaint = redacted_stderr_line(&String::from_utf8_lossy(&ran.stderr), &printed);
         if !ran.status.success() {
             return Err(format!(
                 "password_command failed ({}): {complaint}",
@@ -80,8 +80,8 @@ impl PasswordCommand {
     }
 }
 
-/// Returns one line of stderr with the text of stdout removed, because `set -x` echoes it.
-fn complaint(text: &str, printed: &str) -> String {
+/// Returns the password command's stderr as one line, with the text of stdout removed, because `set -x` echoes it.
+fn redacted_stderr_line(text: &str, printed: &str) -> String {
     let text = if printed.is_empty() {
         text.to_owned()
     } else {

@@ -8,9 +8,9 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls;
 
-use super::certificate::{Check, Verifier};
-use super::parameters::Parameters;
-use super::{AddressError, Variable, home};
+use super::certificate::{CertificateCheckLevel, LibpqCertVerifier};
+use super::parameters::ConnectionParameters;
+use super::{ConnectionStringError, EnvVarReader, home_directory};
 
 /// libpq's `sslmode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::VariantNames)]
@@ -27,7 +27,7 @@ pub(super) enum SslMode {
 /// Whether the SSL handshake follows an SSL request, or starts at once (PostgreSQL 17).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::VariantNames)]
 #[strum(serialize_all = "kebab-case")]
-pub(super) enum Negotiation {
+pub(super) enum SslNegotiation {
     Postgres,
     Direct,
 }
@@ -44,93 +44,94 @@ enum ChannelBinding {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Authorities {
-    /// Those the operating system trusts.
+enum TrustedCaSource {
+    /// The certificate authorities that the operating system trusts.
     System,
     File(PathBuf),
 }
 
-/// What is asked of an encrypted connection.
+/// The SSL settings of a connection: its mode, the trusted authorities, and the checks that are required.
 #[derive(Debug, Clone)]
-pub(super) struct Encryption {
+pub(super) struct SslSettings {
     pub(super) mode: SslMode,
-    pub(super) negotiation: Negotiation,
-    authorities: Authorities,
-    check: Check,
+    pub(super) negotiation: SslNegotiation,
+    authorities: TrustedCaSource,
+    check: CertificateCheckLevel,
     binding: ChannelBinding,
-    /// Our own certificate and its key, where the server asks for one.
+    /// The paths of the client certificate and its key, for a server that asks for one.
     identity: Option<(PathBuf, PathBuf)>,
 }
 
-impl Encryption {
+impl SslSettings {
     pub(super) fn new(
-        parameters: &Parameters,
-        variable: Variable<'_>,
-    ) -> Result<Self, AddressError> {
+        parameters: &ConnectionParameters,
+        variable: EnvVarReader<'_>,
+    ) -> Result<Self, ConnectionStringError> {
         let own = |name: &str| {
-            home(variable)
+            home_directory(variable)
                 .unwrap_or_default()
                 .join(".postgresql")
                 .join(name)
         };
         let file = |key: &str, default: &str| {
             parameters
-                .text(key)
+                .value_of(key)
                 .map_or_else(|| own(default), PathBuf::from)
         };
-        let system = parameters.text("sslrootcert") == Some("system");
+        let system = parameters.value_of("sslrootcert") == Some("system");
         let default = if system {
             SslMode::VerifyFull
         } else {
             SslMode::Prefer
         };
-        let mode = parameters.word("sslmode")?.unwrap_or(default);
+        let mode = parameters.parse_enum_value("sslmode")?.unwrap_or(default);
         let binding = parameters
-            .word("channel_binding")?
+            .parse_enum_value("channel_binding")?
             .unwrap_or(ChannelBinding::Prefer);
         let (mode, system) = match (binding, mode) {
             (ChannelBinding::Disable | ChannelBinding::Prefer, _) => (mode, system),
             (ChannelBinding::Require, SslMode::Disable) => {
-                return Err(AddressError::new(
+                return Err(ConnectionStringError::new(
                     "channel_binding=require needs SSL, but sslmode is disable. Write \
                      sslmode=verify-full",
                 ));
             }
             (ChannelBinding::Require, _) => {
-                let has_own = parameters.text("sslrootcert").is_some() || own("root.crt").exists();
+                let has_own =
+                    parameters.value_of("sslrootcert").is_some() || own("root.crt").exists();
                 (SslMode::VerifyFull, system || !has_own)
             }
         };
         if system && mode != SslMode::VerifyFull {
-            return Err(AddressError::new(
+            return Err(ConnectionStringError::new(
                 "sslrootcert=system needs sslmode=verify-full, because anybody can get a \
                  certificate from a public authority",
             ));
         }
         let authorities = if system {
-            Authorities::System
+            TrustedCaSource::System
         } else {
-            Authorities::File(file("sslrootcert", "root.crt"))
+            TrustedCaSource::File(file("sslrootcert", "root.crt"))
         };
-        let has_file = matches!(&authorities, Authorities::File(file) if file.exists());
+        let has_file = matches!(&authorities, TrustedCaSource::File(file) if file.exists());
         let check = match mode {
-            SslMode::VerifyFull => Check::AuthorityAndName,
-            SslMode::VerifyCa => Check::Authority,
+            SslMode::VerifyFull => CertificateCheckLevel::AuthorityAndName,
+            SslMode::VerifyCa => CertificateCheckLevel::Authority,
             // As in libpq, the certificate is verified if a CA file is available.
-            SslMode::Require if has_file => Check::Authority,
+            SslMode::Require if has_file => CertificateCheckLevel::Authority,
             SslMode::Require | SslMode::Prefer | SslMode::Allow | SslMode::Disable => {
-                Check::Nothing
+                CertificateCheckLevel::Nothing
             }
         };
         let (certificate, key) = (
             file("sslcert", "postgresql.crt"),
             file("sslkey", "postgresql.key"),
         );
-        let identity = (parameters.text("sslcert").is_some() || certificate.exists())
+        let identity = (parameters.value_of("sslcert").is_some() || certificate.exists())
             .then_some((certificate, key));
         let negotiation = parameters
-            .word("sslnegotiation")?
-            .unwrap_or(Negotiation::Postgres);
+            .parse_enum_value("sslnegotiation")?
+            .unwrap_or(SslNegotiation::Postgres);
         Ok(Self {
             mode,
             negotiation,
@@ -141,16 +142,19 @@ impl Encryption {
         })
     }
 
-    /// The configuration for one connection; files are read anew, because certificates are replaced while we run.
-    pub(super) fn config(&self, host: &str) -> Result<ClientConfig, String> {
+    /// Builds the rustls configuration for one connection. The files are read again each time, because certificates may
+    /// be replaced while the program runs.
+    pub(super) fn build_tls_config(&self, host: &str) -> Result<ClientConfig, String> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let authorities = match self.check {
-            Check::Nothing => Vec::new(),
-            Check::Authority | Check::AuthorityAndName => self.authorities()?,
+            CertificateCheckLevel::Nothing => Vec::new(),
+            CertificateCheckLevel::Authority | CertificateCheckLevel::AuthorityAndName => {
+                self.load_trusted_certificates()?
+            }
         };
         let source = match &self.authorities {
-            Authorities::System => "the system's certificate authorities".to_owned(),
-            Authorities::File(file) => file.display().to_string(),
+            TrustedCaSource::System => "the system's certificate authorities".to_owned(),
+            TrustedCaSource::File(file) => file.display().to_string(),
         };
         let source = match self.binding {
             ChannelBinding::Require => {
@@ -158,7 +162,7 @@ impl Encryption {
             }
             ChannelBinding::Disable | ChannelBinding::Prefer => source,
         };
-        let verifier = Verifier::new(self.check, authorities, source, host, &provider);
+        let verifier = LibpqCertVerifier::new(self.check, authorities, source, host, &provider);
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|why| why.to_string())?
@@ -167,7 +171,7 @@ impl Encryption {
         let mut config = match &self.identity {
             None => builder.with_no_client_auth(),
             Some((certificate, key)) => {
-                let chain = certificates(certificate)?;
+                let chain = read_pem_certificates(certificate)?;
                 let secret = PrivateKeyDer::from_pem_file(key).map_err(|why| {
                     format!(
                         "sslkey {} cannot be used ({why}). Keys with a passphrase are not \
@@ -185,17 +189,17 @@ impl Encryption {
                     })?
             }
         };
-        if self.negotiation == Negotiation::Direct {
+        if self.negotiation == SslNegotiation::Direct {
             config.alpn_protocols = vec![b"postgresql".to_vec()];
         }
         Ok(config)
     }
 
-    fn authorities(&self) -> Result<Vec<CertificateDer<'static>>, String> {
+    fn load_trusted_certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
         match &self.authorities {
-            Authorities::System => Ok(rustls_native_certs::load_native_certs().certs),
-            Authorities::File(file) if file.exists() => certificates(file),
-            Authorities::File(file) => Err(format!(
+            TrustedCaSource::System => Ok(rustls_native_certs::load_native_certs().certs),
+            TrustedCaSource::File(file) if file.exists() => read_pem_certificates(file),
+            TrustedCaSource::File(file) => Err(format!(
                 "sslmode requires the server's certificate to be verified, but {} does not \
                  exist. Put the CA certificate there, or set sslrootcert=FILE. For a public \
                  CA, set sslrootcert=system",
@@ -205,7 +209,7 @@ impl Encryption {
     }
 }
 
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+fn read_pem_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     match read {
         Ok(all) if !all.is_empty() => Ok(all),

@@ -11,23 +11,23 @@ use super::password::Password;
 use monitor::store_error::StoreError;
 
 #[derive(Debug)]
-pub(super) enum Failure {
+pub(super) enum ConnectFailure {
     Unreachable(io::Error),
     TimedOut,
-    /// The server has no SSL, and it was asked for.
+    /// SSL was requested, but the server does not support it.
     NotEncrypted,
     Handshake(io::Error),
-    /// A file that the address names cannot be used.
+    /// A file that the connection string names cannot be used.
     Settings(String),
-    /// What the server, or the driver, said about the login.
+    /// The error that the server or the driver reported for the login.
     Login(sqlx::Error),
     /// The login succeeded, but the server does not match `target_session_attrs`.
     NotWanted(TargetSessionAttrs),
 }
 
-/// What was tried: for messages, and the password.
+/// The details of one connection attempt. They supply the password, and are used in error messages.
 #[derive(Debug)]
-pub(super) struct Target {
+pub(super) struct ConnectAttempt {
     pub(super) place: String,
     pub(super) user: String,
     pub(super) database: String,
@@ -35,9 +35,9 @@ pub(super) struct Target {
     pub(super) within: Duration,
 }
 
-impl Target {
-    /// For options that somebody else made.
-    pub(super) fn given(options: &PgConnectOptions, within: Duration) -> Self {
+impl ConnectAttempt {
+    /// Describes a connection attempt with options that the caller has already built.
+    pub(super) fn from_connect_options(options: &PgConnectOptions, within: Duration) -> Self {
         let user = options.get_username().to_owned();
         let place = match options.get_socket() {
             Some(folder) => format!("{}/.s.PGSQL.{}", folder.display(), options.get_port()),
@@ -56,7 +56,7 @@ impl Target {
     }
 }
 
-impl From<sqlx::Error> for Failure {
+impl From<sqlx::Error> for ConnectFailure {
     fn from(error: sqlx::Error) -> Self {
         if let sqlx::Error::Io(why) = error {
             Self::Unreachable(why)
@@ -66,8 +66,8 @@ impl From<sqlx::Error> for Failure {
     }
 }
 
-impl Failure {
-    fn reported(&self) -> Option<(String, &str)> {
+impl ConnectFailure {
+    fn sqlstate_and_message(&self) -> Option<(String, &str)> {
         let Self::Login(error) = self else {
             return None;
         };
@@ -78,25 +78,27 @@ impl Failure {
         ))
     }
 
-    /// Whether the same server may take us with, or without, encryption.
-    pub(super) fn is_about_encryption(&self) -> bool {
+    /// Returns true if the same server may accept the connection once encryption is switched on or off.
+    pub(super) fn is_encryption_related(&self) -> bool {
         matches!(self, Self::NotEncrypted | Self::Handshake(_))
-            || self.reported().is_some_and(|(code, _)| code == "28000")
+            || self
+                .sqlstate_and_message()
+                .is_some_and(|(code, _)| code == "28000")
     }
 
-    /// Whether the next server would fail in the same way.
-    pub(super) fn is_final(&self) -> bool {
+    /// Whether connecting to the next database server would fail in the same way.
+    pub(super) fn would_fail_on_every_server(&self) -> bool {
         matches!(self, Self::Settings(_))
-            || self.reported().is_some_and(|(code, _)| {
+            || self.sqlstate_and_message().is_some_and(|(code, _)| {
                 ["28", "3D", "42"].contains(&code.get(..2).unwrap_or_default())
             })
     }
 
-    pub(super) fn for_people(&self, target: &Target) -> StoreError {
-        let Target { place, within, .. } = target;
+    pub(super) fn to_database_error(&self, target: &ConnectAttempt) -> StoreError {
+        let ConnectAttempt { place, within, .. } = target;
         tracing::warn!(place, failure = ?self, "could not connect");
         let why = match self {
-            Self::Unreachable(why) => unreachable(why, place),
+            Self::Unreachable(why) => describe_unreachable_server(why, place),
             Self::TimedOut => format!(
                 "{place} did not respond within {} s. Check the address, the firewall and \
                  the VPN, and whether a pooler is paused or has no free connection",
@@ -106,19 +108,19 @@ impl Failure {
                 "{place} does not support SSL, but sslmode requires it. Turn on ssl on the \
                  server, or set sslmode=disable if you trust the network"
             ),
-            Self::Handshake(why) => format!("{place}: {}", handshake(why)),
+            Self::Handshake(why) => format!("{place}: {}", describe_handshake_failure(why)),
             Self::Settings(why) => why.clone(),
             Self::NotWanted(wanted) => format!(
                 "{place} is {}, which target_session_attrs does not allow",
-                wanted.missed()
+                wanted.describe_mismatched_server()
             ),
-            Self::Login(error) => return login(error, target),
+            Self::Login(error) => return explain_login_error(error, target),
         };
         StoreError::Unreachable { why }
     }
 }
 
-fn unreachable(why: &io::Error, place: &str) -> String {
+fn describe_unreachable_server(why: &io::Error, place: &str) -> String {
     let text = why.to_string();
     let words = text.split(" (os error").next().unwrap_or_default();
     if let Some(words) = words.strip_prefix("failed to lookup address information: ") {
@@ -148,7 +150,7 @@ fn unreachable(why: &io::Error, place: &str) -> String {
 }
 
 /// Describes a failed TLS handshake, with the message of our certificate check if there is one.
-fn handshake(why: &io::Error) -> String {
+fn describe_handshake_failure(why: &io::Error) -> String {
     use tokio_rustls::rustls::Error;
     match why
         .get_ref()
@@ -160,7 +162,7 @@ fn handshake(why: &io::Error) -> String {
     }
 }
 
-fn login(error: &sqlx::Error, target: &Target) -> StoreError {
+fn explain_login_error(error: &sqlx::Error, target: &ConnectAttempt) -> StoreError {
     let place = &target.place;
     let Some(reported) = error.as_database_error() else {
         return StoreError::Unreachable {
@@ -176,7 +178,7 @@ fn login(error: &sqlx::Error, target: &Target) -> StoreError {
     );
     let busy =
         code.starts_with("53") || code.starts_with("57") || words.contains("no more connections");
-    let meaning = format!("{words}{}", way_out(&code, words, target));
+    let meaning = format!("{words}{}", advice_for_refused_login(&code, words, target));
     if busy {
         return StoreError::Unreachable {
             why: format!("{place}: {meaning}"),
@@ -190,8 +192,8 @@ fn login(error: &sqlx::Error, target: &Target) -> StoreError {
 
 /// Returns advice for a refused login. Poolers use their own error codes, so the message text is
 /// checked too.
-fn way_out(code: &str, words: &str, target: &Target) -> String {
-    let Target {
+fn advice_for_refused_login(code: &str, words: &str, target: &ConnectAttempt) -> String {
+    let ConnectAttempt {
         user,
         database,
         password,
@@ -237,7 +239,7 @@ fn way_out(code: &str, words: &str, target: &Target) -> String {
     }
 }
 
-pub(super) fn all(mut failures: Vec<StoreError>) -> StoreError {
+pub(super) fn combine_connection_errors(mut failures: Vec<StoreError>) -> StoreError {
     if failures.len() == 1
         && let Some(only) = failures.pop()
     {

@@ -1,7 +1,7 @@
 //! Connection settings: everything that `psql` accepts, parsed by libpq's rules.
 //!
 //! `postgres://…` and `key=value` strings, the service file, the password file and the PG…
-//! variables become one [`Address`]. sqlx is given one server at a time.
+//! variables become one [`PgConnectionSettings`]. sqlx is given one server at a time.
 
 mod certificate;
 mod command;
@@ -21,32 +21,34 @@ use std::time::Duration;
 use secrecy::{ExposeSecret as _, SecretString};
 
 pub use command::{PASSWORD_COMMAND_TIMEOUT, PasswordCommand};
-pub use login::{Session, open};
+pub use login::{Session, open_session_with_options};
 
-use encryption::Encryption;
-use parameters::Parameters;
-use password::Passwords;
-use place::{Place, Way};
+use encryption::SslSettings;
+use parameters::ConnectionParameters;
+use password::PasswordSource;
+use place::{ServerEndpoint, ServerTransport};
 
-/// Reads one variable of the environment.
-pub type Variable<'v> = &'v dyn Fn(&str) -> Option<String>;
+/// A function that reads one environment variable.
+pub type EnvVarReader<'v> = &'v dyn Fn(&str) -> Option<String>;
 
 /// The kind of connection pooling between this program and the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Pooling {
+pub enum ConnectionPoolingMode {
     /// A direct connection, unless a pooler is detected. Statements are prepared once and kept.
     #[default]
     Session,
-    /// A pooler that may hand out a server connection per transaction: nothing is kept between them.
+    /// A pooler that may hand out a different server connection for each transaction, so nothing is kept between
+    /// transactions.
     Transaction,
 }
 
-/// Why an address cannot be used. No text of it holds a value: any of them may be a piece of a password.
+/// The reason why a connection string cannot be used. The message never quotes a value, because any value may be part
+/// of a password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct AddressError(String);
+pub struct ConnectionStringError(String);
 
-impl AddressError {
+impl ConnectionStringError {
     fn new(text: &str) -> Self {
         Self(text.to_owned())
     }
@@ -66,8 +68,8 @@ enum TargetSessionAttrs {
 }
 
 impl TargetSessionAttrs {
-    /// Describes a server that was skipped because it does not match.
-    fn missed(self) -> &'static str {
+    /// Describes a database server that was skipped because it does not match `target_session_attrs`.
+    fn describe_mismatched_server(self) -> &'static str {
         match self {
             Self::ReadWrite => "read-only",
             Self::ReadOnly => "writable",
@@ -77,24 +79,24 @@ impl TargetSessionAttrs {
     }
 }
 
-/// Servers, a login, and what is asked of the connection. Prints no password.
+/// A parsed connection string: the servers, the login and the connection's settings. It never prints the password.
 #[derive(Debug, Clone)]
-pub struct Address {
-    places: Vec<Place>,
+pub struct PgConnectionSettings {
+    places: Vec<ServerEndpoint>,
     user: Option<String>,
     database: Option<String>,
-    passwords: Passwords,
-    encryption: Encryption,
+    passwords: PasswordSource,
+    encryption: SslSettings,
     wanted: TargetSessionAttrs,
-    /// For one server.
+    /// The time limit for connecting to one server.
     connect_timeout: Option<Duration>,
-    /// Server settings for every session.
+    /// The PostgreSQL settings that are applied to every session.
     settings: Vec<(String, String)>,
 }
 
-impl Address {
-    /// Names the servers and the database, without any secret.
-    pub fn identity(&self) -> String {
+impl PgConnectionSettings {
+    /// Returns a label that names the servers and the database, without any secret.
+    pub fn servers_and_database_label(&self) -> String {
         let places: Vec<String> = self.places.iter().map(ToString::to_string).collect();
         let database = self.database.as_ref().or(self.user.as_ref());
         format!(
@@ -105,16 +107,17 @@ impl Address {
     }
 
     /// Returns a connection string for the same servers and database with another user, and without any secret.
-    pub fn for_user(&self, user: &str) -> String {
-        let list =
-            |part: fn(&Place) -> String| self.places.iter().map(part).collect::<Vec<_>>().join(",");
+    pub fn connection_string_for_user(&self, user: &str) -> String {
+        let list = |part: fn(&ServerEndpoint) -> String| {
+            self.places.iter().map(part).collect::<Vec<_>>().join(",")
+        };
         let database = self.database.as_ref().or(self.user.as_ref());
         let pairs = [
             (
                 "host",
                 list(|place| match &place.way {
-                    Way::Socket(folder) => folder.clone(),
-                    Way::Tcp(_) => place.host.clone(),
+                    ServerTransport::Socket(folder) => folder.clone(),
+                    ServerTransport::Tcp(_) => place.host.clone(),
                 }),
             ),
             ("port", list(|place| place.port.to_string())),
@@ -138,54 +141,60 @@ impl Address {
     ///
     /// # Errors
     /// What cannot be read, or asks for something this console cannot do.
-    pub fn read(text: Option<&SecretString>, variable: Variable<'_>) -> Result<Self, AddressError> {
-        let pairs = text::read(text.map_or("", |text| text.expose_secret()))?;
-        let parameters = Parameters::gather(pairs, variable)?;
+    pub fn parse_with_environment(
+        text: Option<&SecretString>,
+        variable: EnvVarReader<'_>,
+    ) -> Result<Self, ConnectionStringError> {
+        let pairs = text::parse_connection_string(text.map_or("", |text| text.expose_secret()))?;
+        let parameters = ConnectionParameters::collect_from_all_sources(pairs, variable)?;
         let seconds = parameters
-            .text("connect_timeout")
+            .value_of("connect_timeout")
             .map(|text| text.trim().parse::<i64>());
-        let seconds = seconds
-            .transpose()
-            .map_err(|_| AddressError::new("connect_timeout must be a whole number of seconds"))?;
+        let seconds = seconds.transpose().map_err(|_| {
+            ConnectionStringError::new("connect_timeout must be a whole number of seconds")
+        })?;
         Ok(Self {
-            places: Place::all(&parameters)?,
-            user: parameters.text("user").map(str::to_owned),
-            database: parameters.text("dbname").map(str::to_owned),
-            passwords: Passwords::new(&parameters, variable),
-            encryption: Encryption::new(&parameters, variable)?,
-            wanted: parameters.word("target_session_attrs")?.unwrap_or_default(),
+            places: ServerEndpoint::list_from_parameters(&parameters)?,
+            user: parameters.value_of("user").map(str::to_owned),
+            database: parameters.value_of("dbname").map(str::to_owned),
+            passwords: PasswordSource::new(&parameters, variable),
+            encryption: SslSettings::new(&parameters, variable)?,
+            wanted: parameters
+                .parse_enum_value("target_session_attrs")?
+                .unwrap_or_default(),
             connect_timeout: seconds
                 .and_then(|s| u64::try_from(s).ok())
                 .filter(|s| *s > 0)
                 .map(Duration::from_secs),
-            settings: settings(parameters.text("options").unwrap_or_default())?,
+            settings: parse_server_options(parameters.value_of("options").unwrap_or_default())?,
         })
     }
 
-    /// Takes the password from a command, whatever else is known.
+    /// Takes the password from a command, in preference to every other source.
     #[must_use]
     pub fn with_password_command(mut self, command: PasswordCommand) -> Self {
-        self.passwords = Passwords::Command(command);
+        self.passwords = PasswordSource::Command(command);
         self
     }
 
-    /// The first variable that says where a database is: with one of them `psql` needs no address.
-    pub fn in_environment(variable: Variable<'_>) -> Option<&'static str> {
-        parameters::PLACES
+    /// Returns the name of the first environment variable that is set and says where a database is. With such a
+    /// variable, `psql` needs no connection string.
+    pub fn find_pg_location_env_var(variable: EnvVarReader<'_>) -> Option<&'static str> {
+        parameters::DATABASE_LOCATION_ENV_VARS
             .into_iter()
             .find(|name| variable(name).is_some_and(|value| !value.trim().is_empty()))
     }
 }
 
-fn home(variable: Variable<'_>) -> Option<PathBuf> {
+fn home_directory(variable: EnvVarReader<'_>) -> Option<PathBuf> {
     variable("HOME")
         .filter(|home| !home.is_empty())
         .map(PathBuf::from)
 }
 
-/// `-c name=value` and `--name=value`, as `options` and `PGOPTIONS` hold them.
-fn settings(text: &str) -> Result<Vec<(String, String)>, AddressError> {
-    let words = text::words(text);
+/// Parses server settings of the forms `-c name=value` and `--name=value`, as they appear in `options` and `PGOPTIONS`.
+fn parse_server_options(text: &str) -> Result<Vec<(String, String)>, ConnectionStringError> {
+    let words = text::split_escaped_words(text);
     let mut words = words.iter().map(String::as_str);
     let mut settings = Vec::new();
     while let Some(word) = words.next() {
@@ -194,7 +203,7 @@ fn settings(text: &str) -> Result<Vec<(String, String)>, AddressError> {
             other => other,
         };
         let (name, value) = setting.and_then(|setting| setting.split_once('=')).ok_or_else(|| {
-            AddressError::new("options may only contain settings of the form -c name=value. Write \\ before a \
+            ConnectionStringError::new("options may only contain settings of the form -c name=value. Write \\ before a \
              space in a value")
         })?;
         settings.push((name.replace('-', "_"), value.to_owned()));

@@ -9,32 +9,32 @@ use sqlx::{ConnectOptions as _, Connection as _, Executor as _, PgConnection, Ro
 use tokio::task::JoinHandle;
 
 use super::encryption::SslMode;
-use super::failure::{Failure, Target, all};
-use super::password::{self, Password, Passwords};
-use super::place::{Place, Way};
+use super::failure::{ConnectAttempt, ConnectFailure, combine_connection_errors};
+use super::password::{self, Password, PasswordSource};
+use super::place::{ServerEndpoint, ServerTransport};
 use super::tunnel;
-use super::{Address, TargetSessionAttrs};
-use crate::Pooling;
+use super::{PgConnectionSettings, TargetSessionAttrs};
+use crate::ConnectionPoolingMode;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 
 /// Sent once on every new connection, as one message, so that a pooler cannot split it. Only a
 /// server that received our start-up message directly reports `client`: a pooler sets the
 /// application name afterwards, or not at all.
-const GREETING: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
+const SESSION_PROBE_QUERY: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, \
     pg_catalog.pg_backend_pid() AS pid";
 
-/// An open connection and what is known about it.
+/// An open database connection and what is known about its server and pooler.
 pub struct Session {
     pub connection: PgConnection,
-    pub pooling: Pooling,
-    /// Who we are there, unless a pooler changes it.
+    pub pooling: ConnectionPoolingMode,
+    /// The database role of the session, unless a pooler changes it.
     pub role: String,
-    /// The server process, unless a pooler changes it. It is needed to cancel the first statement.
+    /// The id of the server's backend process, unless a pooler changes it. It is needed to cancel the first statement.
     pub pid: i32,
-    /// The task that carries an encrypted connection.
+    /// The background task that relays the traffic of an encrypted connection.
     carrying: Option<JoinHandle<()>>,
     standby: bool,
     read_only: bool,
@@ -56,7 +56,7 @@ impl Session {
         .ok();
     }
 
-    fn is(&self, wanted: TargetSessionAttrs) -> bool {
+    fn matches_session_attrs(&self, wanted: TargetSessionAttrs) -> bool {
         let writes = !self.standby && !self.read_only;
         match wanted {
             TargetSessionAttrs::Any => true,
@@ -68,18 +68,22 @@ impl Session {
     }
 }
 
-/// How a server is reached.
+/// Whether the connection to a server is encrypted.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Wire {
+enum TransportSecurity {
     Plain,
     Encrypted,
 }
 
-impl Address {
-    /// Opens a session; `within` is the time for one server, unless the address says otherwise.
-    pub async fn open(&self, application: &str, within: Duration) -> Result<Session, StoreError> {
+impl PgConnectionSettings {
+    /// Opens a database session. `within` is the time limit for one server, unless the connection string sets its own.
+    pub async fn open_session(
+        &self,
+        application: &str,
+        within: Duration,
+    ) -> Result<Session, StoreError> {
         let command = match &self.passwords {
-            Passwords::Command(command) => {
+            PasswordSource::Command(command) => {
                 let text = command
                     .run()
                     .await
@@ -89,7 +93,7 @@ impl Address {
                     source: "password_command".to_owned(),
                 })
             }
-            Passwords::Given(..) | Passwords::File(_) => None,
+            PasswordSource::Given(..) | PasswordSource::File(_) => None,
         };
         // Two servers are tried in the time of one.
         let share = if self.places.len() > 1 {
@@ -103,41 +107,48 @@ impl Address {
         let mut failures = Vec::new();
         for wanted in std::iter::once(self.wanted).chain(otherwise) {
             for place in &self.places {
-                let target = self.target(place, command.as_ref(), within);
-                match self.enter(place, application, &target).await {
-                    Ok(session) if session.is(wanted) => return Ok(session),
+                let target = self.prepare_connect_attempt(place, command.as_ref(), within);
+                match self.connect_to_server(place, application, &target).await {
+                    Ok(session) if session.matches_session_attrs(wanted) => return Ok(session),
                     Ok(session) => {
-                        failures.push(Failure::NotWanted(wanted).for_people(&target));
+                        failures.push(ConnectFailure::NotWanted(wanted).to_database_error(&target));
                         session.close().await;
                     }
                     // As in psql, the next server is not tried after one has refused the login.
-                    Err(failure) if failure.is_final() => return Err(failure.for_people(&target)),
-                    Err(failure) => failures.push(failure.for_people(&target)),
+                    Err(failure) if failure.would_fail_on_every_server() => {
+                        return Err(failure.to_database_error(&target));
+                    }
+                    Err(failure) => failures.push(failure.to_database_error(&target)),
                 }
             }
         }
-        Err(all(failures))
+        Err(combine_connection_errors(failures))
     }
 
-    fn target(&self, place: &Place, command: Option<&Password>, within: Duration) -> Target {
-        let options = self.options("");
+    fn prepare_connect_attempt(
+        &self,
+        place: &ServerEndpoint,
+        command: Option<&Password>,
+        within: Duration,
+    ) -> ConnectAttempt {
+        let options = self.common_connect_options("");
         let user = options.get_username().to_owned();
         let database = options.get_database().unwrap_or(&user).to_owned();
         let password = match (&self.passwords, command) {
             (_, Some(password)) => password.clone(),
-            (Passwords::Given(text, source), None) => Password {
+            (PasswordSource::Given(text, source), None) => Password {
                 text: Some(text.clone()),
                 source: source.to_string(),
             },
-            (Passwords::File(file), None) => {
-                password::from_file(file.as_deref(), place, &user, &database)
+            (PasswordSource::File(file), None) => {
+                password::read_password_from_file(file.as_deref(), place, &user, &database)
             }
-            (Passwords::Command(_), None) => Password {
+            (PasswordSource::Command(_), None) => Password {
                 text: None,
                 source: "password_command".to_owned(),
             },
         };
-        Target {
+        ConnectAttempt {
             place: place.to_string(),
             user,
             database,
@@ -146,26 +157,36 @@ impl Address {
         }
     }
 
-    /// Tries one server, in the order that `sslmode` asks for.
-    async fn enter(
+    /// Connects to one database server, with and without SSL in the order that `sslmode` asks for.
+    async fn connect_to_server(
         &self,
-        place: &Place,
+        place: &ServerEndpoint,
         application: &str,
-        target: &Target,
-    ) -> Result<Session, Failure> {
-        let wires: &[Wire] = match (&place.way, self.encryption.mode) {
-            (Way::Socket(_), _) | (Way::Tcp(_), SslMode::Disable) => &[Wire::Plain],
-            (Way::Tcp(_), SslMode::Allow) => &[Wire::Plain, Wire::Encrypted],
-            (Way::Tcp(_), SslMode::Prefer) => &[Wire::Encrypted, Wire::Plain],
-            (Way::Tcp(_), SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull) => {
-                &[Wire::Encrypted]
+        target: &ConnectAttempt,
+    ) -> Result<Session, ConnectFailure> {
+        let wires: &[TransportSecurity] = match (&place.way, self.encryption.mode) {
+            (ServerTransport::Socket(_), _) | (ServerTransport::Tcp(_), SslMode::Disable) => {
+                &[TransportSecurity::Plain]
             }
+            (ServerTransport::Tcp(_), SslMode::Allow) => {
+                &[TransportSecurity::Plain, TransportSecurity::Encrypted]
+            }
+            (ServerTransport::Tcp(_), SslMode::Prefer) => {
+                &[TransportSecurity::Encrypted, TransportSecurity::Plain]
+            }
+            (
+                ServerTransport::Tcp(_),
+                SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull,
+            ) => &[TransportSecurity::Encrypted],
         };
         let trying = async {
-            let mut last = Failure::TimedOut;
+            let mut last = ConnectFailure::TimedOut;
             for wire in wires {
-                match self.attempt(place, *wire, application, target).await {
-                    Err(failure) if failure.is_about_encryption() => last = failure,
+                match self
+                    .try_connect_once(place, *wire, application, target)
+                    .await
+                {
+                    Err(failure) if failure.is_encryption_related() => last = failure,
                     other => return other,
                 }
             }
@@ -173,16 +194,16 @@ impl Address {
         };
         tokio::time::timeout(target.within, trying)
             .await
-            .unwrap_or(Err(Failure::TimedOut))
+            .unwrap_or(Err(ConnectFailure::TimedOut))
     }
 
-    async fn attempt(
+    async fn try_connect_once(
         &self,
-        place: &Place,
-        wire: Wire,
+        place: &ServerEndpoint,
+        wire: TransportSecurity,
         application: &str,
-        target: &Target,
-    ) -> Result<Session, Failure> {
+        target: &ConnectAttempt,
+    ) -> Result<Session, ConnectFailure> {
         // Without this the driver takes the process's own PGPASSWORD.
         let password = target
             .password
@@ -190,28 +211,32 @@ impl Address {
             .as_ref()
             .map_or("", |text| text.expose_secret());
         let options = self
-            .options(application)
+            .common_connect_options(application)
             .password(password)
             .port(place.port);
         let (options, carrying) = match (&place.way, wire) {
-            (Way::Socket(folder), _) => {
+            (ServerTransport::Socket(folder), _) => {
                 let hidden = folder.strip_prefix('@').map(|name| format!("\0{name}"));
                 (options.socket(hidden.as_ref().unwrap_or(folder)), None)
             }
-            (Way::Tcp(address), Wire::Plain) => (options.host(address), None),
-            (Way::Tcp(address), Wire::Encrypted) => {
+            (ServerTransport::Tcp(address), TransportSecurity::Plain) => {
+                (options.host(address), None)
+            }
+            (ServerTransport::Tcp(address), TransportSecurity::Encrypted) => {
                 let tunnel =
-                    tunnel::open(address, &place.host, place.port, &self.encryption).await?;
+                    tunnel::open_ssl_tunnel(address, &place.host, place.port, &self.encryption)
+                        .await?;
                 (options.socket(tunnel.folder), Some(tunnel.carrying))
             }
         };
-        greet(&options, carrying).await
+        connect_and_probe_session(&options, carrying).await
     }
 
-    /// What is the same for every server.
-    fn options(&self, application: &str) -> PgConnectOptions {
+    /// Builds the connection options that are the same for every server in the connection string.
+    fn common_connect_options(&self, application: &str) -> PgConnectOptions {
         let mut options =
-            usual(PgConnectOptions::new_without_pgpass(), application).ssl_mode(PgSslMode::Disable);
+            apply_standard_connect_options(PgConnectOptions::new_without_pgpass(), application)
+                .ssl_mode(PgSslMode::Disable);
         if let Some(user) = &self.user {
             options = options.username(user);
         }
@@ -226,8 +251,12 @@ impl Address {
     }
 }
 
-/// Values come in binary, so float digits need no start-up option: some poolers refuse it.
-fn usual(options: PgConnectOptions, application: &str) -> PgConnectOptions {
+/// Applies the options that every connection uses. The start-up option for float digits is left out, because values
+/// arrive in binary and some poolers refuse it.
+fn apply_standard_connect_options(
+    options: PgConnectOptions,
+    application: &str,
+) -> PgConnectOptions {
     options
         .application_name(application)
         .statement_cache_capacity(200)
@@ -236,31 +265,33 @@ fn usual(options: PgConnectOptions, application: &str) -> PgConnectOptions {
         .disable_statement_logging()
 }
 
-/// Opens a session with options that somebody else made.
-pub async fn open(
+/// Opens a session with connection options that the caller has already built.
+pub async fn open_session_with_options(
     options: &PgConnectOptions,
     application: &str,
     within: Duration,
 ) -> Result<Session, StoreError> {
-    let options = usual(options.clone(), application);
-    let opening = tokio::time::timeout(within, greet(&options, None)).await;
+    let options = apply_standard_connect_options(options.clone(), application);
+    let opening = tokio::time::timeout(within, connect_and_probe_session(&options, None)).await;
     opening
-        .unwrap_or(Err(Failure::TimedOut))
-        .map_err(|failure| failure.for_people(&Target::given(&options, within)))
+        .unwrap_or(Err(ConnectFailure::TimedOut))
+        .map_err(|failure| {
+            failure.to_database_error(&ConnectAttempt::from_connect_options(&options, within))
+        })
 }
 
-async fn greet(
+async fn connect_and_probe_session(
     options: &PgConnectOptions,
     carrying: Option<JoinHandle<()>>,
-) -> Result<Session, Failure> {
+) -> Result<Session, ConnectFailure> {
     let mut connection = PgConnection::connect_with(options).await?;
-    let row = connection.fetch_one(GREETING).await?;
+    let row = connection.fetch_one(SESSION_PROBE_QUERY).await?;
     let flag = |name| row.try_get::<bool, _>(name);
     Ok(Session {
         pooling: if flag("direct")? {
-            Pooling::Session
+            ConnectionPoolingMode::Session
         } else {
-            Pooling::Transaction
+            ConnectionPoolingMode::Transaction
         },
         role: options.get_username().to_owned(),
         pid: row.try_get("pid")?,

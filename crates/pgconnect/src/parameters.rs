@@ -3,21 +3,22 @@
 
 use std::collections::BTreeMap;
 
-use super::text::Pairs;
-use super::{AddressError, Variable, service};
+use super::text::ConnectionParameterPairs;
+use super::{ConnectionStringError, EnvVarReader, service};
 
-/// What this console does with a parameter.
+/// The extent to which unstuck supports a libpq connection parameter.
 #[derive(Clone, Copy)]
-enum Use {
+enum LibpqParameterSupport {
     Read,
-    /// Asks for something this console cannot do, unless the value is one of these.
+    /// The parameter is supported only with one of these values. Any other value asks for something that unstuck cannot
+    /// do.
     Only(&'static [&'static str]),
 }
 
-use Use::{Only, Read};
+use LibpqParameterSupport::{Only, Read};
 
-/// The parameters of libpq 17, each with its variable, if it has one.
-const KNOWN: &[(&str, &str, Use)] = &[
+/// The connection parameters of libpq 17, each with its environment variable, if it has one.
+const LIBPQ_PARAMETERS: &[(&str, &str, LibpqParameterSupport)] = &[
     ("service", "PGSERVICE", Read),
     ("host", "PGHOST", Read),
     ("hostaddr", "PGHOSTADDR", Read),
@@ -45,14 +46,14 @@ const KNOWN: &[(&str, &str, Use)] = &[
     ("sslcertmode", "PGSSLCERTMODE", Only(&["allow"])),
 ];
 
-/// Parameters that change nothing here.
-const IGNORED: &str = "application_name fallback_application_name client_encoding keepalives keepalives_idle \
+/// The connection parameters that unstuck accepts and ignores.
+const IGNORED_CONNECTION_PARAMETERS: &str = "application_name fallback_application_name client_encoding keepalives keepalives_idle \
     keepalives_interval keepalives_count tcp_user_timeout load_balance_hosts sslcompression sslsni \
     ssl_min_protocol_version ssl_max_protocol_version krbsrvname gsslib gssdelegation connection_limit \
     pool_timeout pgbouncer statement-cache-capacity";
 
-/// The variables that say where a database is: with one of them psql needs no address.
-pub(super) const PLACES: [&str; 6] = [
+/// The environment variables that say where a database is. With one of them, psql needs no connection string.
+pub(super) const DATABASE_LOCATION_ENV_VARS: [&str; 6] = [
     "PGSERVICE",
     "PGHOST",
     "PGHOSTADDR",
@@ -61,15 +62,15 @@ pub(super) const PLACES: [&str; 6] = [
     "PGUSER",
 ];
 
-/// Where a value stands, for messages.
+/// The place where a connection parameter's value was set, for use in messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum ConnectionParameterSource {
     Address,
     Service,
     Variable(&'static str),
 }
 
-impl std::fmt::Display for Source {
+impl std::fmt::Display for ConnectionParameterSource {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Address => "the address",
@@ -79,45 +80,59 @@ impl std::fmt::Display for Source {
     }
 }
 
-/// What is known about a connection. No value is empty.
-pub(super) struct Parameters(BTreeMap<&'static str, (Source, String)>);
+/// The libpq parameters of a connection, each with its source. No value is empty.
+pub(super) struct ConnectionParameters(BTreeMap<&'static str, (ConnectionParameterSource, String)>);
 
-impl Parameters {
-    /// Fills what the address leaves open, in libpq's order.
-    pub(super) fn gather(address: Pairs, variable: Variable<'_>) -> Result<Self, AddressError> {
+impl ConnectionParameters {
+    /// Collects the parameters from the connection string, and fills in the missing ones from the service file and then
+    /// the environment, as libpq does.
+    pub(super) fn collect_from_all_sources(
+        address: ConnectionParameterPairs,
+        variable: EnvVarReader<'_>,
+    ) -> Result<Self, ConnectionStringError> {
         let mut found = Self(BTreeMap::new());
-        found.add(address, Source::Address)?;
+        found.add_pairs(address, ConnectionParameterSource::Address)?;
         let service = found
-            .text("service")
+            .value_of("service")
             .map(str::to_owned)
             .or_else(|| variable("PGSERVICE"));
         if let Some(service) = service.filter(|name| !name.is_empty()) {
-            let mut pairs = service::read(&service, variable)?;
+            let mut pairs = service::read_pg_service_parameters(&service, variable)?;
             pairs.retain(|(key, _)| !found.0.contains_key(key.as_str()));
-            found.add(pairs, Source::Service)?;
+            found.add_pairs(pairs, ConnectionParameterSource::Service)?;
         }
-        for (key, name, _) in KNOWN.iter().filter(|(_, name, _)| !name.is_empty()) {
+        for (key, name, _) in LIBPQ_PARAMETERS
+            .iter()
+            .filter(|(_, name, _)| !name.is_empty())
+        {
             if let Some(value) = variable(name).filter(|value| !value.is_empty()) {
                 found
                     .0
                     .entry(key)
-                    .or_insert((Source::Variable(name), value));
+                    .or_insert((ConnectionParameterSource::Variable(name), value));
             }
         }
-        found.possible()?;
+        found.reject_unsupported_values()?;
         Ok(found)
     }
 
-    /// The later of two values wins, and an empty value clears the earlier one.
-    fn add(&mut self, pairs: Pairs, source: Source) -> Result<(), AddressError> {
+    /// Adds the parameters from one source. The later of two values wins, and an empty value clears the earlier one.
+    fn add_pairs(
+        &mut self,
+        pairs: ConnectionParameterPairs,
+        source: ConnectionParameterSource,
+    ) -> Result<(), ConnectionStringError> {
         for (key, value) in pairs {
-            if IGNORED.split(' ').any(|known| known == key) {
+            if IGNORED_CONNECTION_PARAMETERS
+                .split(' ')
+                .any(|known| known == key)
+            {
                 continue;
             }
-            let (key, _, _) = KNOWN
+            let (key, _, _) = LIBPQ_PARAMETERS
                 .iter()
                 .find(|(known, _, _)| *known == key)
-                .ok_or_else(|| unknown(&key, source))?;
+                .ok_or_else(|| unknown_parameter_error(&key, source))?;
             if value.is_empty() {
                 self.0.remove(key);
             } else {
@@ -127,12 +142,12 @@ impl Parameters {
         Ok(())
     }
 
-    fn possible(&self) -> Result<(), AddressError> {
-        for (key, _, treated) in KNOWN {
+    fn reject_unsupported_values(&self) -> Result<(), ConnectionStringError> {
+        for (key, _, treated) in LIBPQ_PARAMETERS {
             if let (Only(values), Some((source, value))) = (treated, self.0.get(key))
                 && !values.contains(&value.as_str())
             {
-                return Err(AddressError(format!(
+                return Err(ConnectionStringError(format!(
                     "{source} sets {key} to a value that unstuck does not support. Remove it"
                 )));
             }
@@ -140,25 +155,25 @@ impl Parameters {
         Ok(())
     }
 
-    pub(super) fn text(&self, key: &str) -> Option<&str> {
+    pub(super) fn value_of(&self, key: &str) -> Option<&str> {
         self.0.get(key).map(|(_, value)| value.as_str())
     }
 
-    pub(super) fn source(&self, key: &str) -> Option<Source> {
+    pub(super) fn source_of(&self, key: &str) -> Option<ConnectionParameterSource> {
         self.0.get(key).map(|(source, _)| *source)
     }
 
-    /// A value out of a list of words.
-    pub(super) fn word<T: std::str::FromStr + strum::VariantNames>(
+    /// Parses a parameter whose value must be one of a fixed list of words.
+    pub(super) fn parse_enum_value<T: std::str::FromStr + strum::VariantNames>(
         &self,
         key: &'static str,
-    ) -> Result<Option<T>, AddressError> {
+    ) -> Result<Option<T>, ConnectionStringError> {
         let Some((source, value)) = self.0.get(key) else {
             return Ok(None);
         };
         let read = value.parse().map(Some);
         read.map_err(|_| {
-            AddressError(format!(
+            ConnectionStringError(format!(
                 "{source}: {key} must be one of {}",
                 T::VARIANTS.join(", ")
             ))
@@ -166,19 +181,21 @@ impl Parameters {
     }
 }
 
-/// The error quotes the key only where it cannot be part of a password.
-fn unknown(key: &str, source: Source) -> AddressError {
+/// Returns the error for an unknown parameter. It quotes the key only where the key cannot be part of a password.
+fn unknown_parameter_error(key: &str, source: ConnectionParameterSource) -> ConnectionStringError {
     match (source, key) {
-        (Source::Address, "schema") => AddressError::new(
+        (ConnectionParameterSource::Address, "schema") => ConnectionStringError::new(
             "`schema` is not a PostgreSQL connection parameter. Remove it from the address, \
              or write options=-csearch_path%3DNAME",
         ),
-        (Source::Address, _) => AddressError::new(
+        (ConnectionParameterSource::Address, _) => ConnectionStringError::new(
             "the address has an unknown connection parameter. Remove it. If the password \
              contains ? or &, write them as %3F and %26",
         ),
-        (Source::Service | Source::Variable(_), key) => AddressError(format!(
-            "{source} has an unknown connection parameter: {key}"
-        )),
+        (ConnectionParameterSource::Service | ConnectionParameterSource::Variable(_), key) => {
+            ConnectionStringError(format!(
+                "{source} has an unknown connection parameter: {key}"
+            ))
+        }
     }
 }

@@ -6,42 +6,49 @@ use std::path::{Path, PathBuf};
 use secrecy::SecretString;
 
 use super::command::PasswordCommand;
-use super::parameters::{Parameters, Source};
-use super::place::Place;
-use super::{Variable, home};
+use super::parameters::{ConnectionParameterSource, ConnectionParameters};
+use super::place::ServerEndpoint;
+use super::{EnvVarReader, home_directory};
 
-/// What was said about the password when the address was read.
+/// The source of the database password, as determined when the connection string was parsed.
 #[derive(Debug, Clone)]
-pub(super) enum Passwords {
-    Given(SecretString, Source),
+pub(super) enum PasswordSource {
+    Given(SecretString, ConnectionParameterSource),
     File(Option<PathBuf>),
-    /// Run before every connection, because what it prints expires.
+    /// A command that is run before every connection, because the password that it prints expires.
     Command(PasswordCommand),
 }
 
-/// The password for one server, and where it is corrected.
+/// The password for one server, and the place where a wrong password has to be corrected.
 #[derive(Debug, Clone)]
 pub(super) struct Password {
     pub(super) text: Option<SecretString>,
     pub(super) source: String,
 }
 
-impl Passwords {
-    pub(super) fn new(parameters: &Parameters, variable: Variable<'_>) -> Self {
-        if let (Some(text), Some(source)) =
-            (parameters.text("password"), parameters.source("password"))
-        {
+impl PasswordSource {
+    pub(super) fn new(parameters: &ConnectionParameters, variable: EnvVarReader<'_>) -> Self {
+        if let (Some(text), Some(source)) = (
+            parameters.value_of("password"),
+            parameters.source_of("password"),
+        ) {
             return Self::Given(SecretString::from(text), source);
         }
-        let own = || home(variable).map(|home| home.join(".pgpass"));
-        Self::File(parameters.text("passfile").map(PathBuf::from).or_else(own))
+        let own = || home_directory(variable).map(|home| home.join(".pgpass"));
+        Self::File(
+            parameters
+                .value_of("passfile")
+                .map(PathBuf::from)
+                .or_else(own),
+        )
     }
 }
 
-/// Reads the password file anew: whoever rotates passwords writes it while we run.
-pub(super) fn from_file(
+/// Looks up the password in the password file. The file is read again each time, because passwords may be rotated while
+/// the program runs.
+pub(super) fn read_password_from_file(
     file: Option<&Path>,
-    place: &Place,
+    place: &ServerEndpoint,
     user: &str,
     database: &str,
 ) -> Password {
@@ -67,7 +74,10 @@ pub(super) fn from_file(
     }
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let port = place.port.to_string();
-    match find(&text, [place.in_password_file(), &port, database, user]) {
+    match find_pgpass_password(
+        &text,
+        [place.host_in_password_file(), &port, database, user],
+    ) {
         Some(password) => Password {
             text: Some(password),
             source: name.to_string(),
@@ -78,12 +88,12 @@ pub(super) fn from_file(
     }
 }
 
-/// The password of the first line `host:port:database:role:password` that fits; `*` fits everything.
-fn find(text: &str, wanted: [&str; 4]) -> Option<SecretString> {
+/// Returns the password of the first `host:port:database:role:password` line that matches. A `*` matches any value.
+fn find_pgpass_password(text: &str, wanted: [&str; 4]) -> Option<SecretString> {
     text.lines()
         .filter(|line| !line.starts_with('#'))
         .find_map(|line| {
-            let fields = fields(line);
+            let fields = split_pgpass_line(line);
             let (password, keys) = fields
                 .split_last()
                 .filter(|(_, keys)| keys.len() == wanted.len())?;
@@ -95,8 +105,8 @@ fn find(text: &str, wanted: [&str; 4]) -> Option<SecretString> {
         })
 }
 
-/// At most five fields; `\` takes the next character as it is.
-fn fields(line: &str) -> Vec<String> {
+/// Splits a line of the password file into at most five fields. A backslash escapes the next character.
+fn split_pgpass_line(line: &str) -> Vec<String> {
     let mut fields = vec![String::new()];
     let mut characters = line.chars();
     while let Some(c) = characters.next() {
@@ -127,7 +137,8 @@ mod tests {
             *:*:*:reader:every\\:where\n\
             localhost:5432:*:*:here\n\
             short:5432:x\n";
-        let of = |wanted| find(file, wanted).map(|text| text.expose_secret().to_owned());
+        let of =
+            |wanted| find_pgpass_password(file, wanted).map(|text| text.expose_secret().to_owned());
         assert_eq!(
             of(["db:1", "5432", "payments", "ops"]).as_deref(),
             Some("a:b\\c")
@@ -148,14 +159,14 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("pgpass");
         std::fs::write(&file, "*:*:*:*:hunter2\n").unwrap();
-        let place = Place {
+        let place = ServerEndpoint {
             host: "db".to_owned(),
-            way: super::super::place::Way::Tcp("db".to_owned()),
+            way: super::super::place::ServerTransport::Tcp("db".to_owned()),
             port: 5432,
         };
         let read = |mode| {
             std::fs::set_permissions(&file, std::fs::Permissions::from_mode(mode)).unwrap();
-            from_file(Some(&file), &place, "ops", "payments")
+            read_password_from_file(Some(&file), &place, "ops", "payments")
         };
         assert!(read(0o600).text.is_some());
         let open = read(0o640);

@@ -2,51 +2,57 @@
 
 use std::path::Path;
 
-use super::AddressError;
-use super::parameters::Parameters;
+use super::ConnectionStringError;
+use super::parameters::ConnectionParameters;
 
-/// Where Debian, and everybody else, put the server's socket.
-const SOCKETS: [&str; 2] = ["/var/run/postgresql", "/tmp"];
+/// The default directories of the server's socket: first Debian's, then that of other systems.
+const DEFAULT_SOCKET_DIRECTORIES: [&str; 2] = ["/var/run/postgresql", "/tmp"];
 
 /// libpq's default port.
-const PORT: u16 = 5432;
+const DEFAULT_PORT: u16 = 5432;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Place {
-    /// The name its certificate must have, and its name in the password file.
+pub(super) struct ServerEndpoint {
+    /// The host name that the server's certificate must have, which is also its name in the password file.
     pub(super) host: String,
-    pub(super) way: Way,
+    pub(super) way: ServerTransport,
     pub(super) port: u16,
 }
 
 /// How a server is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Way {
-    /// The folder of its socket; on Linux `@…` is no folder but an abstract name.
+pub(super) enum ServerTransport {
+    /// The directory of the server's Unix socket. On Linux, a value that starts with `@` is an abstract socket name,
+    /// not a directory.
     Socket(String),
-    /// A name or a number.
+    /// The host name or IP address for a TCP connection.
     Tcp(String),
 }
 
-/// This text is part of the key of the saved reconciliation state, so it must not change.
-impl std::fmt::Display for Place {
+/// Formats the server's host or socket and its port. This text is part of the key of the saved reconciliation state, so
+/// it must not change.
+impl std::fmt::Display for ServerEndpoint {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.way {
-            Way::Socket(folder) => write!(f, "{folder}/.s.PGSQL.{}", self.port),
-            Way::Tcp(address) if *address == self.host => {
+            ServerTransport::Socket(folder) => write!(f, "{folder}/.s.PGSQL.{}", self.port),
+            ServerTransport::Tcp(address) if *address == self.host => {
                 write!(f, "{} port {}", self.host, self.port)
             }
-            Way::Tcp(address) => write!(f, "{} ({address}) port {}", self.host, self.port),
+            ServerTransport::Tcp(address) => {
+                write!(f, "{} ({address}) port {}", self.host, self.port)
+            }
         }
     }
 }
 
-impl Place {
-    /// Every server of the address, in its order.
-    pub(super) fn all(parameters: &Parameters) -> Result<Vec<Self>, AddressError> {
+impl ServerEndpoint {
+    /// Returns every server of the connection string, in the order in which they are listed.
+    pub(super) fn list_from_parameters(
+        parameters: &ConnectionParameters,
+    ) -> Result<Vec<Self>, ConnectionStringError> {
         let list = |key| {
             parameters
-                .text(key)
+                .value_of(key)
                 .map(|text| text.split(',').map(str::trim).collect::<Vec<_>>())
         };
         let (hosts, addresses) = (list("host"), list("hostaddr"));
@@ -56,12 +62,12 @@ impl Place {
             .as_ref()
             .is_some_and(|addresses| addresses.len() != count)
         {
-            return Err(AddressError::new(
+            return Err(ConnectionStringError::new(
                 "host and hostaddr must name the same number of servers",
             ));
         }
         if ports.len() != 1 && ports.len() != count {
-            return Err(AddressError::new(
+            return Err(ConnectionStringError::new(
                 "the address must have one port, or one port for each host",
             ));
         }
@@ -73,7 +79,7 @@ impl Place {
         };
         (0..count)
             .map(|number| {
-                let port = port(
+                let port = parse_port(
                     ports
                         .get(number)
                         .or(ports.first())
@@ -91,18 +97,23 @@ impl Place {
 
     fn new(host: Option<String>, address: Option<String>, port: u16) -> Self {
         let (host, way) = match (host, address) {
-            (Some(host), Some(address)) => (host, Way::Tcp(address)),
-            (None, Some(address)) => (address.clone(), Way::Tcp(address)),
-            (Some(host), None) if host.starts_with(['/', '@']) => (host.clone(), Way::Socket(host)),
-            (Some(host), None) => (host.clone(), Way::Tcp(host)),
-            (None, None) => ("localhost".to_owned(), Way::Socket(default_socket(port))),
+            (Some(host), Some(address)) => (host, ServerTransport::Tcp(address)),
+            (None, Some(address)) => (address.clone(), ServerTransport::Tcp(address)),
+            (Some(host), None) if host.starts_with(['/', '@']) => {
+                (host.clone(), ServerTransport::Socket(host))
+            }
+            (Some(host), None) => (host.clone(), ServerTransport::Tcp(host)),
+            (None, None) => (
+                "localhost".to_owned(),
+                ServerTransport::Socket(default_socket_directory(port)),
+            ),
         };
         Self { host, way, port }
     }
 
-    /// The name in the password file: every default socket is `localhost` there.
-    pub(super) fn in_password_file(&self) -> &str {
-        if SOCKETS.contains(&self.host.as_str()) {
+    /// Returns the host name to look up in the password file, where every default socket counts as `localhost`.
+    pub(super) fn host_in_password_file(&self) -> &str {
+        if DEFAULT_SOCKET_DIRECTORIES.contains(&self.host.as_str()) {
             "localhost"
         } else {
             &self.host
@@ -110,23 +121,23 @@ impl Place {
     }
 }
 
-/// The folder where a server of that port listens, else the first.
-fn default_socket(port: u16) -> String {
+/// Returns the default directory that has a server's socket for this port, or else the first default directory.
+fn default_socket_directory(port: u16) -> String {
     let listens = |folder: &&&str| Path::new(folder).join(format!(".s.PGSQL.{port}")).exists();
-    SOCKETS
+    DEFAULT_SOCKET_DIRECTORIES
         .iter()
         .find(listens)
-        .unwrap_or(&SOCKETS[0])
+        .unwrap_or(&DEFAULT_SOCKET_DIRECTORIES[0])
         .to_string()
 }
 
-fn port(text: &str) -> Result<u16, AddressError> {
+fn parse_port(text: &str) -> Result<u16, ConnectionStringError> {
     if text.is_empty() {
-        return Ok(PORT);
+        return Ok(DEFAULT_PORT);
     }
     let port = text.parse().ok().filter(|port| *port > 0);
     port.ok_or_else(|| {
-        AddressError::new(
+        ConnectionStringError::new(
             "a port in the address is not a number from 1 to 65535. If the password contains \
              : or /, write them as %3A and %2F",
         )

@@ -2,21 +2,25 @@
 
 use std::path::{Path, PathBuf};
 
-use super::text::Pairs;
-use super::{AddressError, Variable, home};
+use super::text::ConnectionParameterPairs;
+use super::{ConnectionStringError, EnvVarReader, home_directory};
 
-/// Where libpq's packages look for the system's file when PGSYSCONFDIR is not set.
-const SYSTEM: [&str; 3] = ["/etc/postgresql-common", "/etc", "/usr/local/pgsql/etc"];
+/// The directories in which libpq's packages look for the system's `pg_service.conf` when PGSYSCONFDIR is not set.
+const SYSTEM_PG_SERVICE_CONF_DIRS: [&str; 3] =
+    ["/etc/postgresql-common", "/etc", "/usr/local/pgsql/etc"];
 
-/// The parameters of a service: from the person's own file, else from the system's.
-pub(super) fn read(name: &str, variable: Variable<'_>) -> Result<Pairs, AddressError> {
+/// Returns the parameters of a named service from the user's own service file, or else from the system's.
+pub(super) fn read_pg_service_parameters(
+    name: &str,
+    variable: EnvVarReader<'_>,
+) -> Result<ConnectionParameterPairs, ConnectionStringError> {
     let own = match variable("PGSERVICEFILE") {
         Some(file) => Some(PathBuf::from(file)),
-        None => home(variable).map(|home| home.join(".pg_service.conf")),
+        None => home_directory(variable).map(|home| home.join(".pg_service.conf")),
     };
     let system = match variable("PGSYSCONFDIR") {
         Some(folder) => vec![PathBuf::from(folder)],
-        None => SYSTEM.map(PathBuf::from).to_vec(),
+        None => SYSTEM_PG_SERVICE_CONF_DIRS.map(PathBuf::from).to_vec(),
     };
     let files: Vec<PathBuf> = own
         .into_iter()
@@ -30,7 +34,9 @@ pub(super) fn read(name: &str, variable: Variable<'_>) -> Result<Pairs, AddressE
         let Ok(text) = std::fs::read_to_string(file) else {
             continue;
         };
-        if let Some(pairs) = section(&text, name).map_err(|line| wrong(file, line))? {
+        if let Some(pairs) = parse_pg_service_section(&text, name)
+            .map_err(|line| malformed_line_error(file, line))?
+        {
             return Ok(pairs);
         }
     }
@@ -38,22 +44,25 @@ pub(super) fn read(name: &str, variable: Variable<'_>) -> Result<Pairs, AddressE
         .iter()
         .map(|file| file.display().to_string())
         .collect();
-    Err(AddressError(format!(
+    Err(ConnectionStringError(format!(
         "there is no service {name} in {}",
         looked.join(", ")
     )))
 }
 
-fn wrong(file: &Path, line: usize) -> AddressError {
-    AddressError(format!(
+fn malformed_line_error(file: &Path, line: usize) -> ConnectionStringError {
+    ConnectionStringError(format!(
         "{}:{line}: expected key=value, without spaces around the =",
         file.display()
     ))
 }
 
-/// The pairs of `[name]`, or the number of a line that cannot be read.
-fn section(text: &str, name: &str) -> Result<Option<Pairs>, usize> {
-    let mut found: Option<Pairs> = None;
+/// Returns the keys and values of the section `[name]`, or the number of a line that cannot be parsed.
+fn parse_pg_service_section(
+    text: &str,
+    name: &str,
+) -> Result<Option<ConnectionParameterPairs>, usize> {
+    let mut found: Option<ConnectionParameterPairs> = None;
     for (number, line) in text.lines().enumerate() {
         let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
@@ -82,13 +91,13 @@ mod tests {
     #[test]
     fn a_service_ends_where_the_next_begins() {
         let text = "# comment\n[other]\nhost=no\nodd\n\n[mydb]\nhost=somehost\nport=5433\nuser=admin\n[last]\nhost=no\n";
-        let pairs = section(text, "mydb").unwrap().unwrap();
+        let pairs = parse_pg_service_section(text, "mydb").unwrap().unwrap();
         let pairs: Vec<String> = pairs
             .iter()
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
         assert_eq!(pairs, ["host=somehost", "port=5433", "user=admin"]);
-        assert_eq!(section(text, "gone"), Ok(None));
-        assert_eq!(section(text, "other"), Err(4));
+        assert_eq!(parse_pg_service_section(text, "gone"), Ok(None));
+        assert_eq!(parse_pg_service_section(text, "other"), Err(4));
     }
 }

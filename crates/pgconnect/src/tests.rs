@@ -5,22 +5,25 @@ use std::collections::BTreeMap;
 use super::encryption::SslMode;
 use super::*;
 
-/// Reads an address in an environment of its own.
-fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressError> {
+/// Parses a connection string with only the given environment variables set.
+fn parse_address_with_env(
+    text: &str,
+    variables: &[(&str, &str)],
+) -> Result<PgConnectionSettings, ConnectionStringError> {
     let variables: BTreeMap<&str, &str> = variables.iter().copied().collect();
     let text = (!text.is_empty()).then(|| SecretString::from(text));
-    Address::read(text.as_ref(), &|name| {
+    PgConnectionSettings::parse_with_environment(text.as_ref(), &|name| {
         variables.get(name).map(|value| (*value).to_owned())
     })
 }
 
-fn places(address: &Address) -> Vec<String> {
+fn server_labels(address: &PgConnectionSettings) -> Vec<String> {
     address.places.iter().map(ToString::to_string).collect()
 }
 
 #[test]
 fn every_host_has_its_own_port_or_all_have_one() {
-    let of = |text: &str| places(&read_in(text, &[]).unwrap());
+    let of = |text: &str| server_labels(&parse_address_with_env(text, &[]).unwrap());
     assert_eq!(of("postgres://a:1,b:2/x"), ["a port 1", "b port 2"]);
     assert_eq!(of("host=a,b port=7"), ["a port 7", "b port 7"]);
     assert_eq!(of("host=a,b port=,7"), ["a port 5432", "b port 7"]);
@@ -31,8 +34,8 @@ fn every_host_has_its_own_port_or_all_have_one() {
     assert_eq!(of("hostaddr=::1"), ["::1 port 5432"]);
     assert_eq!(of("postgres://%2Frun%2Fpg:6/x"), ["/run/pg/.s.PGSQL.6"]);
     assert_eq!(of("host=@hidden"), ["@hidden/.s.PGSQL.5432"]);
-    assert!(read_in("host=a,b,c port=1,2", &[]).is_err());
-    assert!(read_in("host=a hostaddr=1.1.1.1,2.2.2.2", &[]).is_err());
+    assert!(parse_address_with_env("host=a,b,c port=1,2", &[]).is_err());
+    assert!(parse_address_with_env("host=a hostaddr=1.1.1.1,2.2.2.2", &[]).is_err());
     for folder in of("port=1") {
         assert!(
             folder.ends_with("/.s.PGSQL.1"),
@@ -54,14 +57,14 @@ fn the_address_wins_over_the_service_and_the_service_over_variables() {
         ("PGPORT", "6000"),
         ("PGPASSWORD", "hunter2"),
     ];
-    let address = read_in("postgres:///?user=ops", &variables).unwrap();
-    assert_eq!(places(&address), ["db.shop port 6000"]);
+    let address = parse_address_with_env("postgres:///?user=ops", &variables).unwrap();
+    assert_eq!(server_labels(&address), ["db.shop port 6000"]);
     assert_eq!(
         (address.user.as_deref(), address.database.as_deref()),
         (Some("ops"), Some("books"))
     );
     assert!(!format!("{address:?}").contains("hunter2"));
-    let named = read_in("service=gone", &variables[..1])
+    let named = parse_address_with_env("service=gone", &variables[..1])
         .unwrap_err()
         .to_string();
     assert!(
@@ -71,8 +74,8 @@ fn the_address_wins_over_the_service_and_the_service_over_variables() {
 }
 
 #[test]
-fn what_is_asked_of_the_connection_is_read() {
-    let address = read_in(
+fn connection_settings_are_parsed() {
+    let address = parse_address_with_env(
         "host=a target_session_attrs=prefer-standby connect_timeout=3 sslmode=verify-ca \
          options='-c search_path=shop,public --work-mem=64MB -cgeqo=off'",
         &[("PGSSLMODE", "disable")],
@@ -91,11 +94,16 @@ fn what_is_asked_of_the_connection_is_read() {
         ["search_path=shop,public", "work_mem=64MB", "geqo=off"]
     );
     assert_eq!(
-        read_in("sslrootcert=system", &[]).unwrap().encryption.mode,
+        parse_address_with_env("sslrootcert=system", &[])
+            .unwrap()
+            .encryption
+            .mode,
         SslMode::VerifyFull
     );
     assert_eq!(
-        read_in("connect_timeout=0", &[]).unwrap().connect_timeout,
+        parse_address_with_env("connect_timeout=0", &[])
+            .unwrap()
+            .connect_timeout,
         None
     );
 }

@@ -4,46 +4,52 @@
 
 use percent_encoding::percent_decode_str;
 
-use super::AddressError;
+use super::ConnectionStringError;
 
-/// Keys and values in the order they stand in.
-pub(super) type Pairs = Vec<(String, String)>;
+/// Connection parameters as keys and values, in the order in which they were written.
+pub(super) type ConnectionParameterPairs = Vec<(String, String)>;
 
-/// Reads either way; a plain word is the name of a database, as `psql payments` reads it.
-pub(super) fn read(text: &str) -> Result<Pairs, AddressError> {
+/// Parses a connection string in either form, URL or `key=value`. A plain word is the name of a database, as in
+/// `psql payments`.
+pub(super) fn parse_connection_string(
+    text: &str,
+) -> Result<ConnectionParameterPairs, ConnectionStringError> {
     let text = text.trim();
     if let Some(rest) = ["postgres://", "postgresql://"]
         .iter()
         .find_map(|scheme| text.strip_prefix(scheme))
     {
-        return url(rest);
+        return parse_connection_url(rest);
     }
     match (text.contains("://"), text.contains('=')) {
-        (true, _) => Err(AddressError::new(
+        (true, _) => Err(ConnectionStringError::new(
             "the address does not begin with postgres:// or postgresql://",
         )),
-        (false, true) => key_value(text),
+        (false, true) => parse_key_value_form(text),
         (false, false) if text.is_empty() => Ok(Vec::new()),
         (false, false) => Ok(vec![("dbname".to_owned(), text.to_owned())]),
     }
 }
 
-/// `user:password@host:port,host:port/database?key=value&key=value`.
-fn url(text: &str) -> Result<Pairs, AddressError> {
+/// Parses the part of a URL after its scheme: `user:password@host:port,host:port/database?key=value&key=value`.
+fn parse_connection_url(text: &str) -> Result<ConnectionParameterPairs, ConnectionStringError> {
     let (before, query) = text.split_once('?').unwrap_or((text, ""));
     let (authority, database) = before.split_once('/').unwrap_or((before, ""));
     let mut pairs = Vec::new();
     let mut add = |key: &str, value: &str| {
         if !value.is_empty() {
-            pairs.push((key.to_owned(), decoded(value)?));
+            pairs.push((key.to_owned(), decode_percent_escapes(value)?));
         }
-        Ok::<_, AddressError>(())
+        Ok::<_, ConnectionStringError>(())
     };
     let (login, places) = authority.rsplit_once('@').unwrap_or(("", authority));
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     add("user", user)?;
     add("password", password)?;
-    let places: Vec<(&str, &str)> = places.split(',').map(place).collect::<Result<_, _>>()?;
+    let places: Vec<(&str, &str)> = places
+        .split(',')
+        .map(split_host_and_port)
+        .collect::<Result<_, _>>()?;
     let joined =
         |part: fn(&(&str, &str)) -> String| places.iter().map(part).collect::<Vec<_>>().join(",");
     if places.iter().any(|(host, _)| !host.is_empty()) {
@@ -55,7 +61,7 @@ fn url(text: &str) -> Result<Pairs, AddressError> {
     add("dbname", database)?;
     for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
         let (key, value) = parameter.split_once('=').ok_or_else(|| {
-            AddressError::new(
+            ConnectionStringError::new(
                 "a parameter after the ? in the address has no =. If the password contains \
                  ?, write it as %3F",
             )
@@ -63,32 +69,32 @@ fn url(text: &str) -> Result<Pairs, AddressError> {
         pairs.push(match (key, value) {
             // As JDBC writes it.
             ("ssl", "true") => ("sslmode".to_owned(), "require".to_owned()),
-            _ => (decoded(key)?, decoded(value)?),
+            _ => (decode_percent_escapes(key)?, decode_percent_escapes(value)?),
         });
     }
     Ok(pairs)
 }
 
-/// `host:port`, `[::1]:port`, or less.
-fn place(text: &str) -> Result<(&str, &str), AddressError> {
+/// Splits `host:port` or `[::1]:port` into the host and the port. Either may be missing.
+fn split_host_and_port(text: &str) -> Result<(&str, &str), ConnectionStringError> {
     let Some(bracketed) = text.strip_prefix('[') else {
         return Ok(text.split_once(':').unwrap_or((text, "")));
     };
     let (host, rest) = bracketed
         .split_once(']')
-        .ok_or_else(|| AddressError::new("an IPv6 address has a [ without a closing ]"))?;
+        .ok_or_else(|| ConnectionStringError::new("an IPv6 address has a [ without a closing ]"))?;
     match rest.strip_prefix(':') {
         Some(port) => Ok((host, port)),
         None if rest.is_empty() => Ok((host, "")),
-        None => Err(AddressError::new(
+        None => Err(ConnectionStringError::new(
             "only a port may follow the ] of an IPv6 address",
         )),
     }
 }
 
-fn decoded(text: &str) -> Result<String, AddressError> {
+fn decode_percent_escapes(text: &str) -> Result<String, ConnectionStringError> {
     let wrong = || {
-        AddressError::new(
+        ConnectionStringError::new(
             "the address has an invalid % escape. If the password contains %, write it as %25",
         )
     };
@@ -105,60 +111,62 @@ fn decoded(text: &str) -> Result<String, AddressError> {
         .map_err(|_| wrong())
 }
 
-/// `host = db.example password='it\'s'`: spaces around `=` are allowed, `\` takes the next character as it is.
-fn key_value(text: &str) -> Result<Pairs, AddressError> {
+/// Parses a connection string such as `host = db.example password='it\'s'`. Spaces around `=` are allowed, and a
+/// backslash escapes the next character.
+fn parse_key_value_form(text: &str) -> Result<ConnectionParameterPairs, ConnectionStringError> {
     let mut pairs = Vec::new();
     let mut rest = text.trim_start();
     while !rest.is_empty() {
-        let (key, after) = rest.split_once('=').ok_or_else(no_equals)?;
+        let (key, after) = rest.split_once('=').ok_or_else(missing_equals_error)?;
         let key = key.trim_end();
         if key.is_empty() || key.contains(char::is_whitespace) {
-            return Err(no_equals());
+            return Err(missing_equals_error());
         }
-        let (value, after) = value(after.trim_start())?;
+        let (value, after) = parse_first_value(after.trim_start())?;
         pairs.push((key.to_owned(), value));
         rest = after.trim_start();
     }
     Ok(pairs)
 }
 
-fn no_equals() -> AddressError {
-    AddressError::new(
+fn missing_equals_error() -> ConnectionStringError {
+    ConnectionStringError::new(
         "part of the address is not of the form key=value. Put a value with spaces in \
          quotes: password='two words'",
     )
 }
 
-/// The words of a text; `\` takes the next character as it is.
-pub(super) fn words(text: &str) -> Vec<String> {
+/// Splits a text into words at whitespace. A backslash escapes the next character.
+pub(super) fn split_escaped_words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut rest = text.trim_start();
     while !rest.is_empty() {
-        let (word, after) = unquoted(rest);
+        let (word, after) = parse_unquoted_value(rest);
         words.push(word);
         rest = after.trim_start();
     }
     words
 }
 
-/// The first value of the text and what follows it.
-fn value(text: &str) -> Result<(String, &str), AddressError> {
+/// Parses the first value of the text, quoted or not, and returns it with the rest of the text.
+fn parse_first_value(text: &str) -> Result<(String, &str), ConnectionStringError> {
     let Some(inside) = text.strip_prefix('\'') else {
-        return Ok(unquoted(text));
+        return Ok(parse_unquoted_value(text));
     };
-    let (value, rest) = until(inside, |c| c == '\'');
-    let rest = rest
-        .strip_prefix('\'')
-        .ok_or_else(|| AddressError::new("the address has a ' quote that is not closed"))?;
+    let (value, rest) = unescape_until_delimiter(inside, |c| c == '\'');
+    let rest = rest.strip_prefix('\'').ok_or_else(|| {
+        ConnectionStringError::new("the address has a ' quote that is not closed")
+    })?;
     Ok((value, rest))
 }
 
-fn unquoted(text: &str) -> (String, &str) {
-    until(text, char::is_whitespace)
+fn parse_unquoted_value(text: &str) -> (String, &str) {
+    unescape_until_delimiter(text, char::is_whitespace)
 }
 
-/// The text before the first character that ends it, and the rest from there.
-fn until(text: &str, ends: impl Fn(char) -> bool) -> (String, &str) {
+/// Returns the unescaped text before the first character for which `ends` is true, and the rest of the text from that
+/// character on.
+fn unescape_until_delimiter(text: &str, ends: impl Fn(char) -> bool) -> (String, &str) {
     let mut value = String::new();
     let mut characters = text.chars();
     loop {
@@ -177,7 +185,7 @@ mod tests {
 
     #[track_caller]
     fn reads(text: &str, expected: &[(&str, &str)]) {
-        let pairs = read(text).unwrap_or_else(|why| panic!("{text}: {why}"));
+        let pairs = parse_connection_string(text).unwrap_or_else(|why| panic!("{text}: {why}"));
         let pairs: Vec<(&str, &str)> = pairs
             .iter()
             .map(|(key, value)| (key.as_str(), value.as_str()))

@@ -16,71 +16,87 @@ use tokio::net::{TcpStream, UnixListener, UnixStream};
 use tokio::task::JoinHandle;
 use tokio_rustls::{TlsConnector, rustls};
 
-use super::encryption::{Encryption, Negotiation};
-use super::failure::Failure;
+use super::encryption::{SslNegotiation, SslSettings};
+use super::failure::ConnectFailure;
 
-/// Length and code of the message that asks a server for SSL.
+/// The bytes of the message that asks a PostgreSQL server for SSL: its length and its request code.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
 /// The time allowed for sqlx to connect to the tunnel. It connects immediately or not at all.
-const ENTERS_WITHIN: Duration = Duration::from_secs(10);
+const CLIENT_CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Tells the sockets of one process apart.
-static NUMBER: AtomicU32 = AtomicU32::new(0);
+/// A counter that gives each tunnel socket of this process a unique name.
+static NEXT_SOCKET_NUMBER: AtomicU32 = AtomicU32::new(0);
 
-/// Where sqlx enters, as the folder of a server's socket.
-pub(super) struct Tunnel {
+/// An open SSL tunnel. sqlx connects to its folder as if that held a server's Unix socket.
+pub(super) struct SslTunnel {
     pub(super) folder: String,
-    /// Ends when both sides are closed.
+    /// The task that forwards the traffic. It ends when both sides are closed.
     pub(super) carrying: JoinHandle<()>,
 }
 
-/// Connects to `address`, whose certificate must be for `host` where names are compared.
-pub(super) async fn open(
+/// Opens an SSL tunnel to `address`. If host names are verified, the server's certificate must be for `host`.
+pub(super) async fn open_ssl_tunnel(
     address: &str,
     host: &str,
     port: u16,
-    how: &Encryption,
-) -> Result<Tunnel, Failure> {
-    let config = how.config(host).map_err(Failure::Settings)?;
+    how: &SslSettings,
+) -> Result<SslTunnel, ConnectFailure> {
+    let config = how
+        .build_tls_config(host)
+        .map_err(ConnectFailure::Settings)?;
     let mut server = TcpStream::connect((address, port))
         .await
-        .map_err(Failure::Unreachable)?;
-    server.set_nodelay(true).map_err(Failure::Unreachable)?;
-    if how.negotiation == Negotiation::Postgres {
+        .map_err(ConnectFailure::Unreachable)?;
+    server
+        .set_nodelay(true)
+        .map_err(ConnectFailure::Unreachable)?;
+    if how.negotiation == SslNegotiation::Postgres {
         server
             .write_all(&SSL_REQUEST)
             .await
-            .map_err(Failure::Unreachable)?;
+            .map_err(ConnectFailure::Unreachable)?;
         // Read exactly one byte, because any data that arrived with it would be unencrypted.
-        if server.read_u8().await.map_err(Failure::Unreachable)? != b'S' {
-            return Err(Failure::NotEncrypted);
+        if server
+            .read_u8()
+            .await
+            .map_err(ConnectFailure::Unreachable)?
+            != b'S'
+        {
+            return Err(ConnectFailure::NotEncrypted);
         }
     }
     let name = match ServerName::try_from(host.to_owned()) {
         Ok(name) => name,
-        Err(_) => ServerName::from(server.peer_addr().map_err(Failure::Unreachable)?.ip()),
+        Err(_) => ServerName::from(
+            server
+                .peer_addr()
+                .map_err(ConnectFailure::Unreachable)?
+                .ip(),
+        ),
     };
     let connecting = TlsConnector::from(Arc::new(config)).connect(name, server);
-    let mut server = connecting.await.map_err(Failure::Handshake)?;
-    let (folder, listener) = entrance(port).map_err(Failure::Unreachable)?;
+    let mut server = connecting.await.map_err(ConnectFailure::Handshake)?;
+    let (folder, listener) = bind_local_socket(port).map_err(ConnectFailure::Unreachable)?;
     let entered = folder.clone();
     let carrying = tokio::spawn(async move {
-        let client = tokio::time::timeout(ENTERS_WITHIN, our_own(&listener)).await;
+        let client =
+            tokio::time::timeout(CLIENT_CONNECT_TIMEOUT, accept_from_this_process(&listener)).await;
         std::fs::remove_dir_all(entered).ok();
         if let Ok(Ok(mut client)) = client {
             copy_bidirectional(&mut client, &mut server).await.ok();
         }
     });
-    Ok(Tunnel { folder, carrying })
+    Ok(SslTunnel { folder, carrying })
 }
 
-/// A socket named as a server's. On Linux it needs no file system; elsewhere it stands in a folder of our own.
-fn entrance(port: u16) -> io::Result<(String, UnixListener)> {
+/// Binds a Unix socket that is named like a PostgreSQL server's. On Linux it needs no file system; elsewhere it is
+/// created in a private folder.
+fn bind_local_socket(port: u16) -> io::Result<(String, UnixListener)> {
     let name = format!(
         "unstuck-{}-{}",
         std::process::id(),
-        NUMBER.fetch_add(1, Ordering::Relaxed)
+        NEXT_SOCKET_NUMBER.fetch_add(1, Ordering::Relaxed)
     );
     let folder = if cfg!(target_os = "linux") {
         format!("\0{name}")
@@ -93,8 +109,8 @@ fn entrance(port: u16) -> io::Result<(String, UnixListener)> {
     Ok((folder, listener))
 }
 
-/// The first connection that this process made.
-async fn our_own(listener: &UnixListener) -> io::Result<UnixStream> {
+/// Accepts the first connection that comes from this process, and drops those of other processes.
+async fn accept_from_this_process(listener: &UnixListener) -> io::Result<UnixStream> {
     loop {
         let (client, _) = listener.accept().await?;
         if client

@@ -1,6 +1,6 @@
 //! A validated adapter: which requests to send, how to read the responses, and what they prove.
 //!
-//! [`super::file`] parses it and [`super::http`] runs it. It holds the name of the variable with
+//! [`super::rehearsal_result_path`] parses it and [`super::http`] runs it. It holds the name of the variable with
 //! the secret, never the secret.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,17 +11,17 @@ use reqwest::header::{HeaderMap, HeaderName};
 use payments::evidence::{Class, Mode};
 use payments::ids::{ProviderKey, ProviderName, ProviderRef};
 use payments::links::Links;
-use payments::policy::ProviderTerms;
+use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
-use super::amount::Counting;
-use super::auth::{Auth, Scheme};
-use super::caveats::Caveats;
-use super::condition::Condition;
-use super::events::Events;
-use super::json::{Json, Pointer};
-use super::object::ObjectKind;
-use super::template::{Id, Template, Values};
+use super::amount::ProviderAmountFormat;
+use super::auth::{Auth, ProviderAuthScheme};
+use super::caveats::ProviderLimitationWarnings;
+use super::condition::JsonFieldCondition;
+use super::events::EventListSettings;
+use super::json::{Json, JsonPointer};
+use super::object::ProviderObjectKind;
+use super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adapter {
@@ -29,14 +29,14 @@ pub struct Adapter {
     pub name: ProviderName,
     /// The name in the adapter's file, which stays when the provider is renamed.
     pub kind: String,
-    /// The values of the adapter's file, followed by those of the section that overrides it. Live
-    /// reconciliation compares its whole window again when they change.
+    /// The values of the adapter's file, followed by those of the configuration section that overrides it. When they
+    /// change, live reconciliation compares its whole time window again.
     pub definition: Vec<String>,
     /// The provider's address; `None` when it is given at run time.
     pub address: Option<String>,
     /// The provider's addresses for live and for test payments, where it has separate ones.
     pub mode_addresses: Vec<(Mode, String)>,
-    /// The mode that the key or the address shows. It is set when the provider is opened.
+    /// The mode, live or test, that the API key or the address indicates. It is set when the provider is opened.
     pub mode: Option<Mode>,
     /// The timeout of one request, in place of the default.
     pub timeout: Option<Seconds>,
@@ -45,152 +45,180 @@ pub struct Adapter {
     /// Headers that go with every request, such as the version of its API.
     pub headers: HeaderMap,
     /// The location of the provider's own error message.
-    pub error: Option<Pointer>,
+    pub error: Option<JsonPointer>,
     /// The location of the provider's own error code.
-    pub error_code: Option<Pointer>,
-    /// A response with status 200 is an error unless one of these holds. If there are none, it never is.
-    pub success: Vec<Condition>,
+    pub error_code: Option<JsonPointer>,
+    /// The conditions for success. A response with status 200 is an error unless one of them holds. If there are none,
+    /// such a response is never an error.
+    pub success: Vec<JsonFieldCondition>,
     /// The header that selects one of several accounts.
     pub account_header: Option<HeaderName>,
-    /// The object that represents a charge.
-    pub main: ObjectKind,
+    /// The kind of provider object that represents a charge.
+    pub main: ProviderObjectKind,
     /// Other kinds of objects that the provider returns for a payment.
-    pub objects: Vec<ObjectKind>,
-    /// The fields where a merchant may put its own ids. Each entry of an object counts as a field.
-    pub link_fields: Vec<Pointer>,
+    pub objects: Vec<ProviderObjectKind>,
+    /// The fields of a provider object where a merchant may put its own ids. Each member of a JSON object counts as a
+    /// field.
+    pub link_fields: Vec<JsonPointer>,
     /// The fields for a merchant's ids that exist only on a wrapper, such as a Checkout Session.
-    pub wrapper_fields: Vec<Pointer>,
+    pub wrapper_fields: Vec<JsonPointer>,
     /// The field in which the adapter's file expects our payment's id.
-    pub reference_field: Option<Pointer>,
-    /// The links that are declared or learned. They are applied to the fields of every object.
+    pub reference_field: Option<JsonPointer>,
+    /// The declared or detected rules that link a provider field to one of our ids. They are applied to the fields of
+    /// every provider object.
     pub links: Links,
-    /// The names of the objects that this shop stores or links through.
+    /// The kinds of provider object, by name, whose ids this shop stores or whose fields link a charge to its payment.
     pub used_objects: BTreeSet<String>,
-    /// The kinds of object that cannot be asked about, by the prefixes of their ids.
+    /// The kinds of object that cannot be looked up, keyed by the prefixes of their ids.
     pub other_ids: BTreeMap<String, String>,
-    /// The locations that are declared or learned, for a list that covers one at a time.
+    /// The declared or detected merchant locations, for a provider whose charge list covers one location at a time.
     pub locations: BTreeSet<String>,
     /// The time after which an authorisation hold lapses, where the responses do not say so.
     pub hold_life: Option<Seconds>,
-    pub capacity: super::pace::Capacity,
+    pub capacity: super::pace::ProviderRequestCapacity,
     /// The provider's notation for amounts.
-    pub counting: Counting,
+    pub counting: ProviderAmountFormat,
     /// The currency of a provider whose responses name none.
     pub currency: Option<String>,
-    /// The time zone of times that name none.
+    /// The time zone that is assumed for timestamps without one.
     pub utc_offset: Option<FixedOffset>,
-    pub fees: Fees,
-    /// The time after which a declined charge ends its payment, even without a complete look-up.
+    pub fees: CustomerFeeHandling,
+    /// The time after which a declined charge makes its payment count as failed, even if the provider look-up is
+    /// incomplete.
     pub decline_final_after: Option<Seconds>,
-    pub caveats: Caveats,
-    pub confirms: Confirms,
+    pub caveats: ProviderLimitationWarnings,
+    pub confirms: DeclinedIntentConfirmer,
     /// The provider's treatment of the uncaptured part of an authorisation hold.
-    pub uncaptured: Uncaptured,
+    pub uncaptured: UncapturedAmountPolicy,
     /// The form in which the payment service sends its key to the provider.
     pub key_encoding: KeyEncoding,
     pub look_ups: Vec<LookUp>,
     /// The list that live reconciliation reads, if no look-up lists by time.
     pub reconciliation_list: Option<LookUp>,
-    /// Lists of refunds and disputes by their own times.
+    /// The look-ups that list refunds and disputes by the time of the refund or dispute.
     pub changes: Vec<LookUp>,
     /// The events that announce a paid charge.
-    pub events: Option<Events>,
+    pub events: Option<EventListSettings>,
     /// The provider's guarantees about key retention and delays.
-    pub terms: ProviderTerms,
+    pub terms: ProviderGuarantees,
 }
 
 impl Adapter {
     /// Returns the list of all charges in a period, if the provider has one.
-    pub fn by_time(&self) -> Option<&LookUp> {
+    pub fn period_charge_list_look_up(&self) -> Option<&LookUp> {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
-        let marked = || lists().find(|one| one.usage == Usage::ReconciliationToo);
-        let plain = || lists().find(|one| one.usage == Usage::Always);
+        let marked = || lists().find(|one| one.usage == LookUpUsage::ReconciliationToo);
+        let plain = || lists().find(|one| one.usage == LookUpUsage::Always);
         self.reconciliation_list
             .as_ref()
             .or_else(marked)
             .or_else(plain)
     }
 
-    /// Returns the object of that name, or else the main one.
-    pub(super) fn object(&self, name: &str) -> &ObjectKind {
+    /// Returns the kind of provider object with this name, or else the main kind, which represents a charge.
+    pub(super) fn object_kind_by_name(&self, name: &str) -> &ProviderObjectKind {
         let named = self.objects.iter().find(|object| object.name == name);
         named.unwrap_or(&self.main)
     }
 
     /// The kind of object that an id names.
-    pub(super) fn object_of(&self, id: &ProviderRef) -> &ObjectKind {
-        let claiming = self.objects.iter().find(|object| object.claims(id));
+    pub(super) fn object_kind_for_id(&self, id: &ProviderRef) -> &ProviderObjectKind {
+        let claiming = self
+            .objects
+            .iter()
+            .find(|object| object.matches_id_prefix(id));
         claiming.unwrap_or(&self.main)
     }
 
-    /// The wrappers that have to be read to know the ids and links of this shop's charges.
-    pub(super) fn used_wrappers(&self) -> impl Iterator<Item = &ObjectKind> {
+    /// Returns the kinds of wrapper object, such as a Checkout Session, that must be read to match this shop's charges
+    /// to its payments.
+    pub(super) fn wrapper_object_kinds_in_use(&self) -> impl Iterator<Item = &ProviderObjectKind> {
         let objects = self.objects.iter();
         objects.filter(|one| one.of_charge.is_some() && self.used_objects.contains(&one.name))
     }
 
-    /// The list by time of one kind of object.
-    pub(super) fn list_of(&self, object: &ObjectKind) -> Option<&LookUp> {
+    /// Returns the look-up that lists one kind of object by time.
+    pub(super) fn period_look_up_for_object_kind(
+        &self,
+        object: &ProviderObjectKind,
+    ) -> Option<&LookUp> {
         let mut look_ups = self.look_ups.iter();
         look_ups.find(|one| one.matched.is_none() && one.object == object.name)
     }
 
-    pub(super) fn scheme(&self) -> Scheme {
+    pub(super) fn auth_scheme(&self) -> ProviderAuthScheme {
         self.auth
             .as_ref()
-            .map_or(Scheme::Header, |auth| auth.scheme)
+            .map_or(ProviderAuthScheme::Header, |auth| auth.scheme)
     }
 
-    pub(super) fn asks_by_id(&self) -> bool {
+    pub(super) fn has_look_up_by_id(&self) -> bool {
         let mut look_ups = self.look_ups.iter();
-        look_ups.any(|one| one.matched == Some(Id::ProviderRef))
+        look_ups.any(|one| one.matched == Some(LookUpIdKind::ProviderRef))
     }
 
     /// Whether a look-up applies to a payment that stores this id.
-    pub(super) fn sends(&self, look_up: &LookUp, stored: Option<&ProviderRef>) -> bool {
-        let is_other_kind = stored.is_some_and(|id| self.other_kind(id).is_some());
-        let stored = stored.map_or("", |id| self.object_of(id).name.as_str());
+    pub(super) fn should_send_look_up(
+        &self,
+        look_up: &LookUp,
+        stored: Option<&ProviderRef>,
+    ) -> bool {
+        let is_other_kind = stored.is_some_and(|id| self.unsupported_object_kind(id).is_some());
+        let stored = stored.map_or("", |id| self.object_kind_for_id(id).name.as_str());
         match (look_up.matched, look_up.usage) {
-            (Some(Id::ProviderRef), _) if is_other_kind => false,
+            (Some(LookUpIdKind::ProviderRef), _) if is_other_kind => false,
             // Objects without prefixes cannot be told apart by their ids, so each is tried.
-            (Some(Id::ProviderRef), _) => {
+            (Some(LookUpIdKind::ProviderRef), _) => {
                 look_up.object == stored
-                    || (stored.is_empty() && self.object(&look_up.object).prefixes.is_empty())
+                    || (stored.is_empty()
+                        && self
+                            .object_kind_by_name(&look_up.object)
+                            .prefixes
+                            .is_empty())
             }
-            (_, Usage::IfUsed) => {
+            (_, LookUpUsage::IfUsed) => {
                 look_up.object == stored || self.used_objects.contains(&look_up.object)
             }
-            (_, Usage::Always | Usage::ReconciliationToo | Usage::LookUpsOnly) => true,
+            (
+                _,
+                LookUpUsage::Always | LookUpUsage::ReconciliationToo | LookUpUsage::LookUpsOnly,
+            ) => true,
         }
     }
 
-    /// The same adapter under the name the service uses.
+    /// Returns the same adapter under the provider name that the payment service uses.
     #[must_use]
-    pub fn named(mut self, name: ProviderName) -> Self {
+    pub fn with_provider_name(mut self, name: ProviderName) -> Self {
         self.name = name;
         self
     }
 
     /// Returns the same adapter with another address, such as the demo's or a sandbox's.
     #[must_use]
-    pub fn at(mut self, address: impl Into<String>) -> Self {
+    pub fn with_base_address(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
         self
     }
 
     /// The same adapter with its secret in another variable.
     #[must_use]
-    pub fn secret_from(mut self, variable: impl Into<String>) -> Self {
+    pub fn with_secret_variable(mut self, variable: impl Into<String>) -> Self {
         if let Some(auth) = &mut self.auth {
             auth.variable = variable.into();
         }
         self
     }
 
-    /// Takes the second credential from another variable.
-    pub fn user_from(&mut self, variable: impl Into<String>) -> Result<(), TakesNoUser> {
-        let auth = self.auth.as_mut().filter(|auth| auth.takes_user());
-        auth.ok_or(TakesNoUser)?.user_variable = Some(variable.into());
+    /// Sets the environment variable that holds the second credential, such as a client id.
+    pub fn set_user_variable(
+        &mut self,
+        variable: impl Into<String>,
+    ) -> Result<(), UserCredentialUnsupported> {
+        let auth = self
+            .auth
+            .as_mut()
+            .filter(|auth| auth.accepts_second_credential());
+        auth.ok_or(UserCredentialUnsupported)?.user_variable = Some(variable.into());
         Ok(())
     }
 }
@@ -198,24 +226,24 @@ impl Adapter {
 /// The adapter has no place for a second credential.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("this adapter takes no second credential. Remove the line")]
-pub struct TakesNoUser;
+pub struct UserCredentialUnsupported;
 
-/// A state that is determined by several fields together.
+/// A charge state that is determined by several fields of the provider's response together.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CompoundState {
+pub struct MultiFieldStatusRule {
     pub class: Class,
-    pub when: Condition,
+    pub when: JsonFieldCondition,
     /// The text that is shown in place of the provider's status.
     pub label: Option<String>,
 }
 
 /// A provider's treatment of the part of an authorisation hold that was never captured.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Uncaptured {
-    /// The rest is released, and no field reports it.
+pub enum UncapturedAmountPolicy {
+    /// The uncaptured amount is released, and no field reports it.
     #[default]
     Released,
-    /// The rest may be counted as refunded, though it was never paid (Stripe).
+    /// The uncaptured amount may be counted as refunded, though it was never paid (Stripe).
     CountsAsRefunded,
 }
 
@@ -229,7 +257,7 @@ pub enum KeyEncoding {
 }
 
 impl KeyEncoding {
-    pub fn sent(self, key: &ProviderKey) -> String {
+    pub fn encode_key(self, key: &ProviderKey) -> String {
         match self {
             Self::Raw => key.as_str().to_owned(),
             Self::Quoted => format!("\"{}\"", key.as_str()),
@@ -238,7 +266,7 @@ impl KeyEncoding {
 
     /// Returns our key, given the value that the provider stores. If keys are sent quoted, an
     /// unquoted value is a different key.
-    pub fn read(self, stored: String) -> ProviderKey {
+    pub fn decode_stored_key(self, stored: String) -> ProviderKey {
         match self {
             Self::Raw => ProviderKey::new(stored),
             Self::Quoted => stored
@@ -254,32 +282,32 @@ impl KeyEncoding {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LookUp {
-    /// The name shown in steps and reasons, such as "by key".
+    /// The look-up's name in request traces and explanations, such as "by key".
     pub name: String,
-    /// The name of the object that it returns; empty for the main one.
+    /// The kind of provider object that the look-up returns; empty for the main kind, which represents a charge.
     pub object: String,
-    pub usage: Usage,
-    pub path: Template,
-    pub values: Values,
-    pub shape: Shape,
-    /// The charge within a response of one object.
-    pub item: Pointer,
+    pub usage: LookUpUsage,
+    pub path: RequestPathTemplate,
+    pub values: AllowedIdCharacters,
+    pub shape: LookUpResponseShape,
+    /// The pointer to the charge in a response that holds a single object.
+    pub item: JsonPointer,
     /// The condition for items of a list that are charges. Other items are left out.
-    pub only: Option<Condition>,
-    pub sorting: Sorting,
+    pub only: Option<JsonFieldCondition>,
+    pub sorting: TimeListFiltering,
     /// How long a charge may take to appear in a list by time.
     pub lag: Seconds,
     /// The longest period that one request may name.
     pub longest_period: Option<Seconds>,
-    pub detail: Detail,
-    /// The id that every result is checked against on our side. With `None`, the provider lists all
-    /// charges of a period, and any of our ids makes a charge ours.
-    pub matched: Option<Id>,
+    pub detail: ListedChargeDetail,
+    /// The kind of id that we check every returned charge against. With `None`, the provider lists all charges of a
+    /// period, and a charge is ours if it carries any of our ids.
+    pub matched: Option<LookUpIdKind>,
     /// Whether a charge that exists is always in the response.
-    pub consistency: Consistency,
-    pub support: Support,
+    pub consistency: LookUpConsistency,
+    pub support: FilterSupport,
     /// The responses that mean "no such object". Any other 404 may be a missing route.
-    pub absent: Vec<NoSuchObject>,
+    pub absent: Vec<NotFoundPattern>,
     /// The query parameter of a list that covers one location at a time.
     pub location_parameter: Option<String>,
     /// Headers that only this request has.
@@ -289,28 +317,33 @@ pub struct LookUp {
 impl LookUp {
     /// Whether a complete response holds all charges of a payment. A look-up by provider id or by
     /// order does not.
-    pub fn is_complete(&self) -> bool {
-        self.consistency == Consistency::Strong
-            && matches!(self.matched, None | Some(Id::ProviderKey | Id::Payment))
+    pub fn returns_all_payment_charges(&self) -> bool {
+        self.consistency == LookUpConsistency::Strong
+            && matches!(
+                self.matched,
+                None | Some(LookUpIdKind::ProviderKey | LookUpIdKind::Payment)
+            )
     }
 
     /// Whether the provider may say "no such object" about a payment that exists.
-    pub fn absence_is_unreliable(&self) -> bool {
-        self.absent.iter().any(|one| one.proof == Proof::None)
+    pub fn may_falsely_report_not_found(&self) -> bool {
+        self.absent
+            .iter()
+            .any(|one| one.proof == NotFoundProof::None)
     }
 
     /// Returns the charge within a response of one object.
-    pub(super) fn item_of<'j>(&self, json: &'j Json) -> Result<&'j Json, &'static str> {
-        let item = json.at(&self.item);
+    pub(super) fn charge_in_response<'j>(&self, json: &'j Json) -> Result<&'j Json, &'static str> {
+        let item = json.value_at(&self.item);
         item.ok_or("the response has no charge where the adapter expects one")
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Shape {
+pub enum LookUpResponseShape {
     One,
     List {
-        items: Pointer,
+        items: JsonPointer,
         /// How to fetch further pages. Without it, the list may be incomplete.
         paging: Option<Paging>,
     },
@@ -320,12 +353,12 @@ pub enum Shape {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Paging {
     /// The field that says whether more pages follow. Without it, a cursor means that they do.
-    pub more: Option<Pointer>,
+    pub more: Option<JsonPointer>,
     /// The source of the value that selects the next page.
     pub cursor: Cursor,
     pub parameter: String,
-    /// The field with the number of all items for an offset, or of all pages for a page number.
-    pub total: Option<Pointer>,
+    /// The field with the total number of items when paging by offset, or of pages when paging by page number.
+    pub total: Option<JsonPointer>,
     /// The number of items on a full page. A shorter page is the last one.
     pub size: Option<u64>,
 }
@@ -335,12 +368,12 @@ pub struct Paging {
 pub enum Cursor {
     /// The id of the last charge on this page.
     LastRef,
-    At(Pointer),
-    /// The paging parameter within the address at this pointer.
-    InLink(Pointer),
-    /// The number of items that were read.
+    At(JsonPointer),
+    /// The next page is selected by the paging parameter of the URL at this JSON pointer.
+    InLink(JsonPointer),
+    /// The next page is selected by the number of items read so far.
     Offset,
-    /// The number of the page.
+    /// The next page is selected by its page number.
     Page {
         first: u64,
     },
@@ -348,19 +381,19 @@ pub enum Cursor {
 
 /// The way in which a list by time is limited to its period.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Sorting {
-    /// The provider filters it.
+pub enum TimeListFiltering {
+    /// The provider filters the list by the period.
     #[default]
     Filtered,
-    /// It has no filter, and is read from the newest charge back to the start of the period.
+    /// The list has no time filter, and is read from the newest charge back to the start of the period.
     NewestFirst,
-    /// It has neither a filter nor an order, so all of it is read.
+    /// The list has neither a time filter nor an order, so all of it is read.
     Unsorted,
 }
 
 /// Whether the items of a list are complete charges or summaries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Detail {
+pub enum ListedChargeDetail {
     #[default]
     Whole,
     /// The items are summaries, so each that is ours is fetched again by its id.
@@ -369,7 +402,7 @@ pub enum Detail {
 
 /// Whether the captured amount may include fees that the customer paid on top.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Fees {
+pub enum CustomerFeeHandling {
     #[default]
     Separate,
     InCaptured,
@@ -377,20 +410,21 @@ pub enum Fees {
 
 /// The condition under which a look-up is sent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Usage {
+pub enum LookUpUsage {
     #[default]
     Always,
-    /// Only for a shop that stores ids of its object, or whose links are on it.
+    /// The look-up is sent only if the shop stores ids of the kind of object that it returns, or puts its own ids on
+    /// such objects.
     IfUsed,
-    /// Always, and it is the list that live reconciliation reads.
+    /// The look-up is always sent, and is also the list that live reconciliation reads.
     ReconciliationToo,
-    /// Always, but live reconciliation does not read it.
+    /// The request is always sent when a payment is looked up, but live reconciliation does not use it.
     LookUpsOnly,
 }
 
 /// Whether the provider is known to have the filter that a look-up uses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Support {
+pub enum FilterSupport {
     #[default]
     Declared,
     /// The provider may reject the request or ignore its filter. Such a response is discarded and is not a failure.
@@ -399,35 +433,35 @@ pub enum Support {
 
 /// Whether a look-up can miss a charge that exists.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Consistency {
+pub enum LookUpConsistency {
     Strong,
-    /// A search index, which may lag behind.
+    /// The look-up uses the provider's search index, which may lag behind.
     #[default]
     Search,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NoSuchObject {
+pub struct NotFoundPattern {
     pub status: u16,
     /// The field with the error code, and the code. With `None`, the response has no content.
-    pub code: Option<(Pointer, String)>,
-    pub proof: Proof,
+    pub code: Option<(JsonPointer, String)>,
+    pub proof: NotFoundProof,
 }
 
 /// What a "no such object" response proves.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Proof {
+pub enum NotFoundProof {
     #[default]
     Absence,
-    /// It proves nothing, because the provider also returns it for some payments that exist.
+    /// The response proves nothing, because the provider also returns it for some payments that exist.
     None,
 }
 
 /// Who can confirm a Stripe payment intent again after a decline.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Confirms {
+pub enum DeclinedIntentConfirmer {
     #[default]
     Customer,
-    /// Only the team's server, which never does.
+    /// Only the team's server can confirm a declined intent again, and it never does.
     Server,
 }

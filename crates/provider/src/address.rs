@@ -6,7 +6,7 @@ use reqwest::Url;
 
 /// Checks a base URL. The error says how to fix it. It never repeats the address, which may hold a
 /// password.
-pub fn check(text: &str) -> Result<Url, String> {
+pub fn validate_base_url(text: &str) -> Result<Url, String> {
     let url = Url::parse(text).map_err(|_| "is not a URL such as \"https://api.example.com\"")?;
     if !url.username().is_empty() || url.password().is_some() {
         return Err(

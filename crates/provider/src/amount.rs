@@ -8,7 +8,7 @@ use super::json::Json;
 
 /// A provider's notation for amounts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Notation {
+pub enum AmountNotation {
     /// Whole minor units: `1934` for EUR 19.34.
     #[default]
     Minor,
@@ -18,23 +18,23 @@ pub enum Notation {
 
 /// A provider's notation, and the currencies whose exponents differ from ISO 4217.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Counting {
-    pub notation: Notation,
+pub struct ProviderAmountFormat {
+    pub notation: AmountNotation,
     /// Exponents that differ from ISO 4217, by currency code.
     pub exponents: BTreeMap<String, u32>,
 }
 
-impl Counting {
+impl ProviderAmountFormat {
     /// Converts an amount to ISO minor units.
-    pub fn minor(&self, value: &Json, currency: &Currency) -> Result<i64, String> {
+    pub fn parse_minor_units(&self, value: &Json, currency: &Currency) -> Result<i64, String> {
         let text = match value {
             Json::Number(text) | Json::Text(text) => text,
             Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => {
-                return Err(format!("an amount is {}", value.kind()));
+                return Err(format!("an amount is {}", value.type_description()));
             }
         };
         let theirs = self.exponents.get(currency.code()).copied();
-        if self.notation == Notation::Minor && text.contains('.') {
+        if self.notation == AmountNotation::Minor && text.contains('.') {
             return Err(
                 "an amount has a decimal point, but the adapter declares minor units".to_owned(),
             );
@@ -48,42 +48,48 @@ impl Counting {
             return Err("an amount is not a plain number".to_owned());
         }
         let money = match (self.notation, theirs) {
-            (Notation::Minor, None) => {
-                return text.parse().map_err(|_| format!("an amount {TOO_LARGE}"));
+            (AmountNotation::Minor, None) => {
+                return text
+                    .parse()
+                    .map_err(|_| format!("an amount {AMOUNT_TOO_LARGE_MESSAGE}"));
             }
-            (Notation::Minor | Notation::Decimal, _) if currency.exponent().is_none() => {
+            (AmountNotation::Minor | AmountNotation::Decimal, _)
+                if currency.exponent().is_none() =>
+            {
                 return Err(
                     "an amount is in a currency whose number of decimals is not known".to_owned(),
                 );
             }
-            (Notation::Minor, Some(theirs)) => text
+            (AmountNotation::Minor, Some(theirs)) => text
                 .parse()
                 .ok()
                 .and_then(|whole| Money::from_major_units(whole, theirs, currency.code())),
-            (Notation::Decimal, _) => Money::parse_major_units(text, currency.code()),
+            (AmountNotation::Decimal, _) => Money::parse_major_units(text, currency.code()),
         };
-        let wrong = || format!("an amount has more decimals than its currency, or {TOO_LARGE}");
+        let wrong = || {
+            format!("an amount has more decimals than its currency, or {AMOUNT_TOO_LARGE_MESSAGE}")
+        };
         money.map(|money| money.minor).ok_or_else(wrong)
     }
 }
 
-const TOO_LARGE: &str = "is larger than any real amount of money";
+const AMOUNT_TOO_LARGE_MESSAGE: &str = "is larger than any real amount of money";
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(notation: Notation, text: &str, currency: &str) -> Result<i64, String> {
-        let counting = Counting {
+    fn read(notation: AmountNotation, text: &str, currency: &str) -> Result<i64, String> {
+        let counting = ProviderAmountFormat {
             notation,
             exponents: BTreeMap::from([("CLP".to_owned(), 2), ("ISK".to_owned(), 2)]),
         };
-        counting.minor(&Json::Number(text.to_owned()), &Currency::new(currency))
+        counting.parse_minor_units(&Json::Number(text.to_owned()), &Currency::new(currency))
     }
 
     #[test]
     fn decimals_follow_the_currency() {
-        use Notation::Decimal;
+        use AmountNotation::Decimal;
         assert_eq!(read(Decimal, "19.34", "EUR"), Ok(1934));
         assert_eq!(read(Decimal, "19.3", "eur"), Ok(1930));
         assert_eq!(read(Decimal, "19", "EUR"), Ok(1900));
@@ -117,7 +123,7 @@ mod tests {
 
     #[test]
     fn minor_units_are_whole() {
-        use Notation::Minor;
+        use AmountNotation::Minor;
         assert_eq!(read(Minor, "1934", "EUR"), Ok(1934));
         assert_eq!(read(Minor, "0007", "ZZQ"), Ok(7), "no exponent is needed");
         assert!(read(Minor, "19.34", "EUR").is_err());
@@ -128,7 +134,7 @@ mod tests {
 
     #[test]
     fn a_provider_with_other_exponents_is_brought_to_iso() {
-        use Notation::Minor;
+        use AmountNotation::Minor;
         assert_eq!(
             read(Minor, "50000", "CLP"),
             Ok(500),
@@ -139,14 +145,17 @@ mod tests {
 
     #[test]
     fn what_is_not_a_number_is_refused() {
-        let counting = Counting {
-            notation: Notation::Minor,
+        let counting = ProviderAmountFormat {
+            notation: AmountNotation::Minor,
             exponents: BTreeMap::new(),
         };
         let euro = Currency::new("EUR");
-        assert_eq!(counting.minor(&Json::Text("12".to_owned()), &euro), Ok(12));
+        assert_eq!(
+            counting.parse_minor_units(&Json::Text("12".to_owned()), &euro),
+            Ok(12)
+        );
         for bad in [Json::Truth(true), Json::List(Vec::new())] {
-            assert!(counting.minor(&bad, &euro).is_err());
+            assert!(counting.parse_minor_units(&bad, &euro).is_err());
         }
     }
 
@@ -154,13 +163,13 @@ mod tests {
         #[test]
         fn what_we_write_is_what_we_read(minor in 0..i64::MAX, code in proptest::sample::select(vec!["EUR", "JPY", "KWD"])) {
             let money = Money::new(minor, code);
-            proptest::prop_assert_eq!(read(Notation::Decimal, &money.amount(), code), Ok(minor));
-            proptest::prop_assert_eq!(read(Notation::Minor, &minor.to_string(), code), Ok(minor));
+            proptest::prop_assert_eq!(read(AmountNotation::Decimal, &money.format_amount(), code), Ok(minor));
+            proptest::prop_assert_eq!(read(AmountNotation::Minor, &minor.to_string(), code), Ok(minor));
         }
 
         #[test]
         fn no_text_is_ever_half_read(text in "[-+0-9.eE_, ]{0,24}") {
-            if let Ok(minor) = read(Notation::Decimal, &text, "EUR") {
+            if let Ok(minor) = read(AmountNotation::Decimal, &text, "EUR") {
                 proptest::prop_assert!(minor >= 0 && text.bytes().all(|b| b.is_ascii_digit() || b == b'.'));
             }
         }

@@ -1,31 +1,34 @@
 //! Classifies a response as a usable body, a definite "no such object", or an error.
 
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 
-use super::adapter::{Adapter, NoSuchObject};
-use super::get_only::{GetOnly, Reply};
-use super::json::{Json, Pointer};
+use super::adapter::{Adapter, NotFoundPattern};
+use super::get_only::{ProviderHttpResponse, ReadOnlyHttpClient};
+use super::json::{Json, JsonPointer};
 
 /// The most characters of a provider's error message that are shown.
-const LONGEST_SENTENCE: usize = 200;
+const MAX_ERROR_MESSAGE_CHARS: usize = 200;
 
 /// Returns the body, or `None` if the provider says that there is no such object. The reason for an
 /// error includes the provider's own message, because it often says what to do.
-pub fn understand(
-    reply: &Reply,
-    absent: &[NoSuchObject],
+pub fn classify_response(
+    reply: &ProviderHttpResponse,
+    absent: &[NotFoundPattern],
     adapter: &Adapter,
-    client: &GetOnly,
+    client: &ReadOnlyHttpClient,
 ) -> Result<Option<Json>, String> {
     let with_status = || absent.iter().filter(|one| one.status == reply.status);
     let declared = with_status().next();
-    let json = body(reply);
-    if with_status().any(|absent| says_absent(absent, reply, json.as_ref().ok())) {
+    let json = parse_json_body(reply);
+    if with_status().any(|absent| matches_not_found_pattern(absent, reply, json.as_ref().ok())) {
         return Ok(None);
     }
     let status = reply.status;
     let meaning = match status {
-        200 if json.as_ref().is_ok_and(|json| !is_success(adapter, json)) => {
+        200 if json
+            .as_ref()
+            .is_ok_and(|json| !is_success_response(adapter, json)) =>
+        {
             "the response reports an error, or has a form that the adapter does not know"
         }
         200 => return json.map(Some),
@@ -53,7 +56,7 @@ pub fn understand(
     let description = json
         .as_ref()
         .ok()
-        .and_then(|json| message(adapter, json, client));
+        .and_then(|json| provider_error_message(adapter, json, client));
     Err(match description {
         Some(description) if status == 400 => format!("{status}: {description}"),
         Some(description) => format!("{status}: {meaning}. The provider says: {description}"),
@@ -61,7 +64,7 @@ pub fn understand(
     })
 }
 
-pub fn body(reply: &Reply) -> Result<Json, String> {
+pub fn parse_json_body(reply: &ProviderHttpResponse) -> Result<Json, String> {
     if reply.html || reply.body.trim_ascii_start().first() == Some(&b'<') {
         return Err("the response is an HTML page, not JSON".to_owned());
     }
@@ -69,13 +72,17 @@ pub fn body(reply: &Reply) -> Result<Json, String> {
     Json::parse(text).map_err(|why| format!("the response is not valid JSON ({why})"))
 }
 
-fn is_success(adapter: &Adapter, json: &Json) -> bool {
+fn is_success_response(adapter: &Adapter, json: &Json) -> bool {
     adapter.success.is_empty() || adapter.success.iter().any(|one| one.holds(json))
 }
 
-fn says_absent(absent: &NoSuchObject, reply: &Reply, json: Option<&Json>) -> bool {
+fn matches_not_found_pattern(
+    absent: &NotFoundPattern,
+    reply: &ProviderHttpResponse,
+    json: Option<&Json>,
+) -> bool {
     match &absent.code {
-        Some((at, code)) => json.and_then(|json| json.at(at)?.scalar()) == Some(code),
+        Some((at, code)) => json.and_then(|json| json.value_at(at)?.scalar_text()) == Some(code),
         None => {
             (reply.body.trim_ascii().is_empty() && reply.status != 200)
                 || matches!(json, Some(Json::Object(members)) if members.is_empty())
@@ -84,8 +91,14 @@ fn says_absent(absent: &NoSuchObject, reply: &Reply, json: Option<&Json>) -> boo
 }
 
 /// Returns the provider's error message with its code.
-fn message(adapter: &Adapter, json: &Json, client: &GetOnly) -> Option<String> {
-    let part = |at: &Option<Pointer>| sentence(json.at(at.as_ref()?)?.scalar()?, client);
+fn provider_error_message(
+    adapter: &Adapter,
+    json: &Json,
+    client: &ReadOnlyHttpClient,
+) -> Option<String> {
+    let part = |at: &Option<JsonPointer>| {
+        sanitize_provider_text(json.value_at(at.as_ref()?)?.scalar_text()?, client)
+    };
     match (part(&adapter.error), part(&adapter.error_code)) {
         (Some(text), Some(code)) => Some(format!("{text} (code {code})")),
         (None, Some(code)) => Some(format!("code {code}")),
@@ -94,17 +107,17 @@ fn message(adapter: &Adapter, json: &Json, client: &GetOnly) -> Option<String> {
 }
 
 /// Returns a provider's text on one line, shortened, with personal data and secrets masked.
-pub fn sentence(text: &str, client: &GetOnly) -> Option<String> {
+pub fn sanitize_provider_text(text: &str, client: &ReadOnlyHttpClient) -> Option<String> {
     let plain = |c: char| if c.is_control() { ' ' } else { c };
     let line = client
-        .without_secret(text)
+        .redact_secrets(text)
         .chars()
-        .take(LONGEST_SENTENCE.saturating_mul(4))
+        .take(MAX_ERROR_MESSAGE_CHARS.saturating_mul(4))
         .map(plain)
         .collect::<String>();
     let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
-    let hidden = Masks::default().hide(&line).into_owned();
-    let mut shown: String = hidden.chars().take(LONGEST_SENTENCE).collect();
+    let hidden = SensitiveDataMasker::default().mask_text(&line).into_owned();
+    let mut shown: String = hidden.chars().take(MAX_ERROR_MESSAGE_CHARS).collect();
     if shown.len() < hidden.len() {
         shown.push('…');
     }

@@ -22,48 +22,51 @@ use tokio::time::{Instant as Moment, timeout_at};
 
 use payments::evidence::{LookupOutcome, LookupStep, Observed};
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::live::SearchResult;
+use payments::live::OrderSearchResult;
 use payments::query::{Query, Window};
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::Instant;
 
-use super::adapter::{Adapter, Consistency, Detail, LookUp, NoSuchObject, Shape, Support};
-use super::answer::understand;
-use super::auth::Scheme;
+use super::adapter::{
+    Adapter, FilterSupport, ListedChargeDetail, LookUp, LookUpConsistency, LookUpResponseShape,
+    NotFoundPattern,
+};
+use super::answer::classify_response;
+use super::auth::ProviderAuthScheme;
 use super::caveats;
 use super::checkout;
 use super::clock;
-use super::conclude::{conclude, is_complete};
-use super::get_only::{Call, GetOnly, Limits};
-use super::json::{Json, Pointer};
-use super::object::ObjectRole;
-use super::pace::Paces;
-use super::page::{Page, target_with_cursor};
+use super::conclude::{are_all_charges_known, combine_look_up_results};
+use super::get_only::{LookUpRequestKind, ProviderRequestLimits, ReadOnlyHttpClient};
+use super::json::{Json, JsonPointer};
+use super::object::ProviderObjectRole;
+use super::pace::ProviderRateLimiters;
+use super::page::{ParsedChargePage, request_path_with_cursor};
 use super::read::{self, Charge};
-use super::reply::{self, AttemptPeriod};
-use super::requests::describe_status;
+use super::reply::{self, AttemptPeriodListing};
+use super::requests::describe_status_query;
 use super::stored_id;
-use super::template::{Id, NotAsked};
-use super::window::{Span, Spans};
+use super::template::{LookUpIdKind, LookUpSkipReason};
+use super::window::{ChargeListPeriod, MergedListPeriods};
 
-use account_list::AccountLists;
-pub use account_list::MOST_PAGES;
-pub use listing::{Changes, ChargeList, Pages};
-pub use together::AT_ONCE;
-use together::{Lists, OnRateLimit};
+pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
+use account_list::RefundOrDisputeListCache;
+pub use listing::{ChargeListCursor, ChargePageBatch, RefundedOrDisputedCharges};
+pub use together::MAX_CONCURRENT_LOOK_UPS;
+use together::{ChargeListCache, OnRateLimit};
 
 /// The result of one look-up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LookUpResponse {
     /// The charges that may be ours.
     pub hits: Vec<Observed>,
-    /// Whether there may be other charges besides `hits`.
-    pub rest: Completeness,
+    /// Whether the provider may have other matching charges besides those in `hits`.
+    pub rest: LookUpCompleteness,
 }
 
 /// How complete the result of a look-up is. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Completeness {
+pub enum LookUpCompleteness {
     /// There are no other charges with this id or in this period.
     Complete,
     /// The adapter declares no paging, so the list may be incomplete.
@@ -78,15 +81,15 @@ pub enum Completeness {
         /// The number of seconds that the provider asked us to wait.
         retry_after_s: Option<u64>,
     },
-    NotAsked(NotAsked),
+    NotAsked(LookUpSkipReason),
     /// The provider rejected or ignored the filter of an optional look-up, as the text explains.
     Unsupported(String),
 }
 
 #[derive(Debug, Clone)]
-pub struct Listed {
+pub struct FetchedChargeList {
     pub charges: Vec<Charge>,
-    pub rest: Completeness,
+    pub rest: LookUpCompleteness,
     steps: Vec<LookupStep>,
     started_at: Instant,
     /// The page that is read next; `None` for the first.
@@ -95,11 +98,11 @@ pub struct Listed {
     extent: Option<Window>,
 }
 
-impl Listed {
-    fn from_page(cursor: Option<String>) -> Self {
+impl FetchedChargeList {
+    fn starting_at_cursor(cursor: Option<String>) -> Self {
         Self {
             charges: Vec::new(),
-            rest: Completeness::Complete,
+            rest: LookUpCompleteness::Complete,
             steps: Vec::new(),
             started_at: clock::now(),
             cursor,
@@ -108,31 +111,31 @@ impl Listed {
     }
 }
 
-/// The condition that every charge of a list has to meet for the reading to go on.
+/// The condition that every listed charge must meet. If one does not, the rest of the list is not read.
 #[derive(Debug, Clone, Copy)]
-enum ListCondition<'q> {
+enum ListedChargeRequirement<'q> {
     Anything,
     MadeIn(Option<Window>),
-    Carrying(Id, &'q Query),
+    Carrying(LookUpIdKind, &'q Query),
 }
 
-impl<'q> ListCondition<'q> {
-    fn of(look_up: &LookUp, query: &'q Query, window: Option<Window>) -> Self {
+impl<'q> ListedChargeRequirement<'q> {
+    fn for_look_up(look_up: &LookUp, query: &'q Query, window: Option<Window>) -> Self {
         match (look_up.matched, look_up.support) {
             (None, _) => Self::MadeIn(window),
-            (Some(id), Support::Optional) => Self::Carrying(id, query),
-            (Some(_), Support::Declared) => Self::Anything,
+            (Some(id), FilterSupport::Optional) => Self::Carrying(id, query),
+            (Some(_), FilterSupport::Declared) => Self::Anything,
         }
     }
 
-    fn window(self) -> Option<Window> {
+    fn creation_time_window(self) -> Option<Window> {
         match self {
             Self::MadeIn(window) => window,
             Self::Anything | Self::Carrying(..) => None,
         }
     }
 
-    fn check(self, charge: &Charge) -> Result<(), Completeness> {
+    fn check_charge(self, charge: &Charge) -> Result<(), LookUpCompleteness> {
         match self {
             Self::Anything => Ok(()),
             Self::MadeIn(window) => {
@@ -148,11 +151,11 @@ impl<'q> ListCondition<'q> {
                 if inside {
                     Ok(())
                 } else {
-                    Err(Completeness::FilterIgnored)
+                    Err(LookUpCompleteness::FilterIgnored)
                 }
             }
-            Self::Carrying(id, query) if charge.carries(query, id) == Some(true) => Ok(()),
-            Self::Carrying(..) => Err(Completeness::Unsupported(
+            Self::Carrying(id, query) if charge.matches_query_id(query, id) == Some(true) => Ok(()),
+            Self::Carrying(..) => Err(LookUpCompleteness::Unsupported(
                 "the provider ignores this filter".to_owned(),
             )),
         }
@@ -161,68 +164,69 @@ impl<'q> ListCondition<'q> {
 
 /// The special meanings that a response other than 200 may have.
 #[derive(Debug, Clone, Copy, Default)]
-struct Expectation<'l> {
-    absent: &'l [NoSuchObject],
-    support: Support,
-    consistency: Option<Consistency>,
-    call: Call,
+struct ProviderRequestOptions<'l> {
+    absent: &'l [NotFoundPattern],
+    support: FilterSupport,
+    consistency: Option<LookUpConsistency>,
+    call: LookUpRequestKind,
     headers: Option<&'l HeaderMap>,
 }
 
-impl<'l> From<&'l LookUp> for Expectation<'l> {
+impl<'l> From<&'l LookUp> for ProviderRequestOptions<'l> {
     fn from(look_up: &'l LookUp) -> Self {
         Self {
             absent: &look_up.absent,
             support: look_up.support,
             consistency: Some(look_up.consistency),
-            call: Call::Get,
+            call: LookUpRequestKind::Get,
             headers: Some(&look_up.headers),
         }
     }
 }
 
-/// The state of one adapter's look-ups for a set of records.
+/// Runs one adapter's provider look-ups for a batch of payments, and holds their shared state.
 #[derive(Debug)]
-pub struct Asking<'a> {
+pub struct LookUpRunner<'a> {
     queries: &'a [Query],
     adapter: &'a Adapter,
-    client: &'a GetOnly,
-    pace: &'a Paces,
+    client: &'a ReadOnlyHttpClient,
+    pace: &'a ProviderRateLimiters,
     on_rate_limit: OnRateLimit,
-    limits: Limits,
-    spans: Arc<Spans>,
-    pub attempt_period: AttemptPeriod,
+    limits: ProviderRequestLimits,
+    spans: Arc<MergedListPeriods>,
+    pub attempt_period: AttemptPeriodListing,
     deadline: Moment,
     /// The account that the next requests are for.
     pub account: Option<ProviderAccount>,
     /// The lists read so far, by account and request, so that each is read once.
-    lists: Lists,
-    /// The lists that were read ahead for all records.
-    shared: Arc<Lists>,
-    account_lists: Arc<AccountLists>,
-    /// The periods that were not listed to their end because ids had found every charge, by account
-    /// and start.
+    lists: ChargeListCache,
+    /// The charge lists that were prefetched for all payments of the batch.
+    shared: Arc<ChargeListCache>,
+    account_lists: Arc<RefundOrDisputeListCache>,
+    /// The periods, by account and start time, whose charge list was not read to its end because every charge had been
+    /// found by id.
     cut_short: BTreeSet<(Option<ProviderAccount>, Instant)>,
     /// The objects that a strongly consistent request returned, by their own ids.
     known: BTreeMap<ProviderRef, Charge>,
-    /// The wrapper of each kind that was asked for, by the id of its charge.
+    /// Caches the requested wrapper objects, such as Checkout Sessions, by their kind and the id of their charge.
     wrappers: BTreeMap<(String, ProviderRef), Option<Charge>>,
-    /// The locations of the charges that were read by id. They are listed besides the adapter's.
+    /// The merchant locations of the charges that were fetched by id. Charges are listed for these as well as for the
+    /// adapter's locations.
     pub locations: BTreeSet<String>,
 }
 
-/// The requests that were sent for one record.
+/// The provider requests that were sent to look up one payment.
 #[derive(Debug)]
-pub struct Trace {
+pub struct LookUpTrace {
     /// The start of the oldest request.
     pub started_at: Instant,
     pub steps: Vec<LookupStep>,
-    pub search: Option<SearchResult>,
+    pub search: Option<OrderSearchResult>,
     /// The charges that only a search index has shown.
     pub unconfirmed: Vec<ProviderRef>,
 }
 
-impl Trace {
+impl LookUpTrace {
     pub fn new() -> Self {
         Self {
             started_at: clock::now(),
@@ -233,21 +237,21 @@ impl Trace {
     }
 }
 
-pub fn no_response(why: impl Into<String>) -> Completeness {
-    Completeness::NoResponse {
+pub fn no_response_outcome(why: impl Into<String>) -> LookUpCompleteness {
+    LookUpCompleteness::NoResponse {
         why: why.into(),
         retry_after_s: None,
     }
 }
 
-impl<'a> Asking<'a> {
-    /// Prepares the look-ups for these records.
-    pub fn about(
+impl<'a> LookUpRunner<'a> {
+    /// Prepares the provider look-ups for these payments.
+    pub fn for_queries(
         queries: &'a [Query],
         adapter: &'a Adapter,
-        client: &'a GetOnly,
-        pace: &'a Paces,
-        limits: Limits,
+        client: &'a ReadOnlyHttpClient,
+        pace: &'a ProviderRateLimiters,
+        limits: ProviderRequestLimits,
     ) -> Self {
         let records = u32::try_from(queries.len()).unwrap_or(u32::MAX).max(1);
         let now = Moment::now();
@@ -258,8 +262,11 @@ impl<'a> Asking<'a> {
             queries,
             pace,
             on_rate_limit: OnRateLimit::Report,
-            spans: Arc::new(Spans::covering(queries, adapter.terms.settle)),
-            attempt_period: AttemptPeriod::List,
+            spans: Arc::new(MergedListPeriods::covering_payments(
+                queries,
+                adapter.terms.settle,
+            )),
+            attempt_period: AttemptPeriodListing::List,
             deadline: now
                 .checked_add(limits.whole.saturating_mul(records))
                 .unwrap_or(now),
@@ -275,88 +282,115 @@ impl<'a> Asking<'a> {
     }
 
     /// Makes every look-up that applies to a payment.
-    pub async fn outcome(&mut self, query: &Query, trace: &mut Trace) -> LookupOutcome {
+    pub async fn look_up_payment(
+        &mut self,
+        query: &Query,
+        trace: &mut LookUpTrace,
+    ) -> LookupOutcome {
         self.account.clone_from(&query.account);
         let adapter = self.adapter;
         let mut responses = Vec::new();
         let mut searched = false;
         for look_up in &adapter.look_ups {
-            let lags = look_up.consistency == Consistency::Search;
+            let lags = look_up.consistency == LookUpConsistency::Search;
             // Once a search was made and the payment's charges are known, only the search by the
             // order adds anything. It finds the order's charges of other times.
             let is_redundant = lags
-                && look_up.matched != Some(Id::Order)
+                && look_up.matched != Some(LookUpIdKind::Order)
                 && searched
-                && (is_complete(&responses) || reply::search_found_paid(query, &responses));
+                && (are_all_charges_known(&responses)
+                    || reply::has_search_found_paid_charge(query, &responses));
             let is_skipped =
-                look_up.matched.is_none() && self.attempt_period == AttemptPeriod::Skip;
-            if !adapter.sends(look_up, query.provider_ref.as_ref()) || is_redundant || is_skipped {
+                look_up.matched.is_none() && self.attempt_period == AttemptPeriodListing::Skip;
+            if !adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
+                || is_redundant
+                || is_skipped
+            {
                 continue;
             }
             // A stored id names one object, so the other kinds are not tried once it is found.
-            let is_by_id = |look_up: &LookUp| look_up.matched == Some(Id::ProviderRef);
+            let is_by_id = |look_up: &LookUp| look_up.matched == Some(LookUpIdKind::ProviderRef);
             let has_found =
                 |(one, part): &(&LookUp, LookUpResponse)| is_by_id(one) && !part.hits.is_empty();
             if is_by_id(look_up) && responses.iter().any(has_found) {
                 continue;
             }
-            let part = self.make(look_up, query, trace).await;
+            let part = self.run_look_up(look_up, query, trace).await;
             searched |= lags
                 && !matches!(
                     part.rest,
-                    Completeness::NotAsked(_) | Completeness::Unsupported(_)
+                    LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)
                 );
             responses.push((look_up, part));
         }
-        trace.search = reply::order_search(adapter, query, &responses, trace.started_at);
-        if self.has_left_period_unread(query) {
-            trace.unconfirmed = reply::only_in_searches(&responses);
+        trace.search = reply::order_search_result(adapter, query, &responses, trace.started_at);
+        if self.is_attempt_period_list_incomplete(query) {
+            trace.unconfirmed = reply::charges_only_in_searches(&responses);
         }
-        let mut outcome = conclude(query, &responses, self.attempt_period);
-        checkout::fold(adapter, query, &mut outcome, trace.started_at);
-        let mut outcome = caveats::apply(adapter, query, &responses, outcome, trace.started_at);
-        stored_id::explain(adapter, query, &mut outcome, &mut trace.steps);
+        let mut outcome = combine_look_up_results(query, &responses, self.attempt_period);
+        checkout::keep_checkout_or_payments(adapter, query, &mut outcome, trace.started_at);
+        let mut outcome = caveats::apply_provider_limitations(
+            adapter,
+            query,
+            &responses,
+            outcome,
+            trace.started_at,
+        );
+        stored_id::explain_unknown_stored_id(adapter, query, &mut outcome, &mut trace.steps);
         outcome
     }
 
-    /// Runs one look-up for one record. Every result is checked again on our side.
-    async fn make(&mut self, look_up: &LookUp, query: &Query, trace: &mut Trace) -> LookUpResponse {
+    /// Runs one provider look-up for one payment. Every returned charge is checked again on our side.
+    async fn run_look_up(
+        &mut self,
+        look_up: &LookUp,
+        query: &Query,
+        trace: &mut LookUpTrace,
+    ) -> LookUpResponse {
         let (charges, rest) = match look_up.shape {
-            Shape::One => match self.one(look_up, query, &mut trace.steps).await {
+            LookUpResponseShape::One => match self
+                .fetch_single_charge(look_up, query, &mut trace.steps)
+                .await
+            {
                 Ok(Some(found)) => {
                     match self.with_payments(found, &mut trace.steps).boxed().await {
-                        Ok(charges) => (charges, Completeness::Complete),
+                        Ok(charges) => (charges, LookUpCompleteness::Complete),
                         Err(rest) => (Vec::new(), rest),
                     }
                 }
-                Ok(None) => (Vec::new(), Completeness::Complete),
+                Ok(None) => (Vec::new(), LookUpCompleteness::Complete),
                 Err(rest) => (Vec::new(), rest),
             },
-            Shape::List { .. } => match self.list(look_up, query, trace).await {
-                // Discard an unfiltered list. Our charge would be on its first page only by chance,
-                // and repeated look-ups must agree.
-                Ok(list) if matches!(list.rest, Completeness::Unsupported(_)) => {
-                    (Vec::new(), list.rest.clone())
+            LookUpResponseShape::List { .. } => {
+                match self.fetch_list_cached(look_up, query, trace).await {
+                    // Discard an unfiltered list. Our charge would be on its first page only by chance,
+                    // and repeated look-ups must agree.
+                    Ok(list) if matches!(list.rest, LookUpCompleteness::Unsupported(_)) => {
+                        (Vec::new(), list.rest.clone())
+                    }
+                    Ok(list) => {
+                        let is_wanted = |charge: &&Charge| {
+                            look_up.matched.is_some() || charge.may_belong_to_payment(query, None)
+                        };
+                        (
+                            list.charges.iter().filter(is_wanted).cloned().collect(),
+                            list.rest.clone(),
+                        )
+                    }
+                    Err(why) => (Vec::new(), LookUpCompleteness::NotAsked(why)),
                 }
-                Ok(list) => {
-                    let is_wanted = |charge: &&Charge| {
-                        look_up.matched.is_some() || charge.may_be_of(query, None)
-                    };
-                    (
-                        list.charges.iter().filter(is_wanted).cloned().collect(),
-                        list.rest.clone(),
-                    )
-                }
-                Err(why) => (Vec::new(), Completeness::NotAsked(why)),
-            },
+            }
         };
         let mut response = LookUpResponse {
             hits: Vec::new(),
             rest,
         };
         for charge in charges {
-            let worse = if charge.may_be_of(query, look_up.matched) {
-                match self.complete(charge, look_up, query, trace).await {
+            let worse = if charge.may_belong_to_payment(query, look_up.matched) {
+                match self
+                    .fetch_full_candidate_charge(charge, look_up, query, trace)
+                    .await
+                {
                     Ok(hit) => {
                         response.hits.extend(hit);
                         continue;
@@ -367,7 +401,7 @@ impl<'a> Asking<'a> {
                 // A list by time is expected to include other payments' charges.
                 continue;
             } else {
-                Completeness::FilterIgnored
+                LookUpCompleteness::FilterIgnored
             };
             response.rest = response.rest.max(worse);
         }
@@ -376,110 +410,126 @@ impl<'a> Asking<'a> {
 
     /// Reads a candidate charge in full. Returns `None` if it turns out to belong to another
     /// payment.
-    async fn complete(
+    async fn fetch_full_candidate_charge(
         &mut self,
         charge: Charge,
         look_up: &LookUp,
         query: &Query,
-        trace: &mut Trace,
-    ) -> Result<Option<Observed>, Completeness> {
+        trace: &mut LookUpTrace,
+    ) -> Result<Option<Observed>, LookUpCompleteness> {
         let charge = match look_up.detail {
-            Detail::Whole => charge,
-            Detail::Abridged => self.reread(charge, query, &mut trace.steps).await?,
+            ListedChargeDetail::Whole => charge,
+            ListedChargeDetail::Abridged => {
+                self.fetch_full_object(charge, query, &mut trace.steps)
+                    .await?
+            }
         };
         if let Some(id) = &charge.own_id
-            && look_up.consistency == Consistency::Strong
+            && look_up.consistency == LookUpConsistency::Strong
         {
             self.known.insert(id.clone(), charge.clone());
         }
-        if look_up.matched == Some(Id::ProviderRef) {
+        if look_up.matched == Some(LookUpIdKind::ProviderRef) {
             self.locations.extend(charge.location.clone());
         }
-        let charge = self.follow(charge, &mut trace.steps).await?;
+        let charge = self
+            .resolve_referenced_object(charge, &mut trace.steps)
+            .await?;
         let mut charge = self
-            .with_needed_parent(charge, query, &mut trace.steps)
+            .add_parent_object_if_needed(charge, query, &mut trace.steps)
             .boxed()
             .await;
-        if look_up.matched.is_none() && !charge.carries_an_id_of(query) {
-            charge = self.with_wrappers(charge, query, trace).await;
+        if look_up.matched.is_none() && !charge.has_any_id_of_payment(query) {
             charge = self
-                .with_checkout(charge, query, &mut trace.steps)
+                .add_ids_from_wrapper_objects(charge, query, trace)
+                .await;
+            charge = self
+                .add_merchant_ids_from_checkout(charge, query, &mut trace.steps)
                 .boxed()
                 .await;
-            if !charge.may_be_of(query, None) {
+            if !charge.may_belong_to_payment(query, None) {
                 return Ok(None);
             }
         }
-        let charge = self.with_disputes(charge, &mut trace.steps).await;
-        let charge = Box::pin(self.with_final_decline(charge, &mut trace.steps)).await;
-        charge.whole.map(Some).map_err(no_response)
+        let charge = self.add_dispute_outcome(charge, &mut trace.steps).await;
+        let charge = Box::pin(self.mark_final_decline_failed(charge, &mut trace.steps)).await;
+        charge.whole.map(Some).map_err(no_response_outcome)
     }
 
-    /// Adds the ids and links of a charge's wrappers, which may show whose it is. Without them it stays unattributed.
-    async fn with_wrappers(
+    /// Adds the ids and links of a charge's wrapper objects, such as its Checkout Session, which may show which payment
+    /// it belongs to. Without them the charge stays unattributed.
+    async fn add_ids_from_wrapper_objects(
         &mut self,
         mut charge: Charge,
         query: &Query,
-        trace: &mut Trace,
+        trace: &mut LookUpTrace,
     ) -> Charge {
         let adapter = self.adapter;
         for object in adapter.objects.iter().filter(|one| one.of_charge.is_some()) {
-            let list = adapter.list_of(object);
-            let Some(list) = list.filter(|list| adapter.sends(list, query.provider_ref.as_ref()))
+            let list = adapter.period_look_up_for_object_kind(object);
+            let Some(list) =
+                list.filter(|list| adapter.should_send_look_up(list, query.provider_ref.as_ref()))
             else {
                 continue;
             };
-            if charge.refs.iter().any(|id| object.claims(id)) {
+            if charge.refs.iter().any(|id| object.matches_id_prefix(id)) {
                 continue;
             }
-            let listed = self.list(list, query, trace).await.ok();
+            let listed = self.fetch_list_cached(list, query, trace).await.ok();
             let mut listed = listed.into_iter().flat_map(|list| &list.charges);
-            let mut wrapper = listed.find(|one| one.is_same_as(&charge)).cloned();
+            let mut wrapper = listed.find(|one| one.shares_id_with(&charge)).cloned();
             if wrapper.is_none() {
-                let asked = self.wrapper_of(&charge, object, &mut trace.steps).await;
+                let asked = self
+                    .fetch_wrapper_of_charge(&charge, object, &mut trace.steps)
+                    .await;
                 wrapper = asked.ok().flatten();
             }
             if let Some(wrapper) = wrapper {
-                charge = charge.joined_with(&wrapper);
+                charge = charge.merge_provider_and_merchant_ids(&wrapper);
             }
         }
         charge
     }
 
-    /// The request of a look-up for a payment.
-    fn target(
+    /// Builds the path and query string of a look-up's request for a payment.
+    fn build_request_path(
         &self,
         look_up: &LookUp,
         query: &Query,
-        span: Option<Span>,
-    ) -> Result<String, NotAsked> {
-        let fields = &self.adapter.object(&look_up.object).fields;
-        let link = look_up.matched.and_then(Id::link_target);
-        let link = link.and_then(|target| fields.link(target));
+        span: Option<ChargeListPeriod>,
+    ) -> Result<String, LookUpSkipReason> {
+        let fields = &self.adapter.object_kind_by_name(&look_up.object).fields;
+        let link = look_up.matched.and_then(LookUpIdKind::merchant_id_kind);
+        let link = link.and_then(|target| fields.merchant_id_field(target));
         let path = look_up
             .path
-            .with_metadata_name(link.and_then(Pointer::metadata_name));
-        let ids = |id: Id| id.value(query, self.adapter.key_encoding);
-        path.fill(ids, span.map(|span| span.window), look_up.values)
+            .fill_metadata_key(link.and_then(JsonPointer::metadata_key));
+        let ids = |id: LookUpIdKind| id.id_value_of_payment(query, self.adapter.key_encoding);
+        path.fill_placeholders(ids, span.map(|span| span.window), look_up.values)
     }
 
     /// Reads a list, unless it was read for another payment, and adds its requests to the trace once.
-    async fn list(
+    async fn fetch_list_cached(
         &mut self,
         look_up: &LookUp,
         query: &Query,
-        trace: &mut Trace,
-    ) -> Result<&Listed, NotAsked> {
-        let span = self.spans.holding(query);
-        let key = (self.account.clone(), self.target(look_up, query, span)?);
-        if self.listed(&key).is_none() {
+        trace: &mut LookUpTrace,
+    ) -> Result<&FetchedChargeList, LookUpSkipReason> {
+        let span = self.spans.period_covering_payment(query);
+        let key = (
+            self.account.clone(),
+            self.build_request_path(look_up, query, span)?,
+        );
+        if self.cached_list(&key).is_none() {
             let list = match (look_up.matched, span) {
-                (None, Some(span)) => Box::pin(self.read_period(look_up, span)).await,
-                (Some(_), _) | (_, None) => self.read_for(look_up, &key.1, query).await,
+                (None, Some(span)) => Box::pin(self.list_charges_in_period(look_up, span)).await,
+                (Some(_), _) | (_, None) => {
+                    self.list_charges_for_payment(look_up, &key.1, query).await
+                }
             };
             self.lists.insert(key.clone(), list);
         }
-        let list = self.listed(&key).ok_or(NotAsked::NoTime)?;
+        let list = self.cached_list(&key).ok_or(LookUpSkipReason::NoTime)?;
         trace.started_at = trace.started_at.min(list.started_at);
         if !list
             .steps
@@ -491,79 +541,97 @@ impl<'a> Asking<'a> {
         Ok(list)
     }
 
-    async fn one(
+    async fn fetch_single_charge(
         &self,
         look_up: &LookUp,
         query: &Query,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Completeness> {
-        let target = self.target(look_up, query, self.spans.holding(query));
-        let target = target.map_err(Completeness::NotAsked)?;
-        if let Some(page) = self.listed(&(self.account.clone(), target.clone())) {
+    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        let target =
+            self.build_request_path(look_up, query, self.spans.period_covering_payment(query));
+        let target = target.map_err(LookUpCompleteness::NotAsked)?;
+        if let Some(page) = self.cached_list(&(self.account.clone(), target.clone())) {
             steps.extend(page.steps.iter().cloned());
             return Ok(page.charges.first().cloned());
         }
-        let mut expected = Expectation::from(look_up);
-        if let Scheme::Signed(status) = self.adapter.scheme() {
+        let mut expected = ProviderRequestOptions::from(look_up);
+        if let ProviderAuthScheme::Signed(status) = self.adapter.auth_scheme() {
             let window = query
                 .window
-                .ok_or(Completeness::NotAsked(NotAsked::NoTime))?;
-            expected.call = Call::Status(status, window.from);
+                .ok_or(LookUpCompleteness::NotAsked(LookUpSkipReason::NoTime))?;
+            expected.call = LookUpRequestKind::Status(status, window.from);
         }
-        let Some(mut json) = self.request(expected, &target, steps).await? else {
+        let Some(mut json) = self.send_request(expected, &target, steps).await? else {
             return Ok(None);
         };
-        if expected.call != Call::Get {
+        if expected.call != LookUpRequestKind::Get {
             // ZaloPay's response does not repeat the id that it is about.
-            json = json.with_member("reference", Json::Text(target));
+            json = json.with_object_member("reference", Json::Text(target));
         }
-        let item = look_up.item_of(&json).map_err(no_response)?;
-        let charge = read::charge(self.adapter, self.adapter.object(&look_up.object), item);
+        let item = look_up
+            .charge_in_response(&json)
+            .map_err(no_response_outcome)?;
+        let charge = read::parse_charge(
+            self.adapter,
+            self.adapter.object_kind_by_name(&look_up.object),
+            item,
+        );
         // A different charge is the wrong response, even if it carries our key.
         let is_asked_for = match (look_up.matched, &query.provider_ref) {
-            (Some(Id::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
-            (matched, _) => charge.may_be_of(query, matched),
+            (Some(LookUpIdKind::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
+            (matched, _) => charge.may_belong_to_payment(query, matched),
         };
         match &charge.whole {
             _ if is_asked_for => Ok(Some(charge)),
-            Ok(_) => Err(no_response(
+            Ok(_) => Err(no_response_outcome(
                 "the provider returned another charge than the requested one",
             )),
-            Err(why) => Err(no_response(why)),
+            Err(why) => Err(no_response_outcome(why)),
         }
     }
 
     /// Reads a list page by page into `list`. On an error, the pages read so far are kept.
-    async fn read(
+    async fn read_list_pages(
         &self,
         look_up: &LookUp,
         target: &str,
         pages: usize,
-        wanted: ListCondition<'_>,
-        list: &mut Listed,
-    ) -> Result<Completeness, Completeness> {
-        let Shape::List { paging, .. } = &look_up.shape else {
-            return Err(no_response("this look-up returns one charge, not a list"));
+        wanted: ListedChargeRequirement<'_>,
+        list: &mut FetchedChargeList,
+    ) -> Result<LookUpCompleteness, LookUpCompleteness> {
+        let LookUpResponseShape::List { paging, .. } = &look_up.shape else {
+            return Err(no_response_outcome(
+                "this look-up returns one charge, not a list",
+            ));
         };
         let paging = paging.as_ref();
-        let object = self.adapter.object(&look_up.object);
+        let object = self.adapter.object_kind_by_name(&look_up.object);
         let mut seen_cursors: Vec<String> = Vec::new();
         for _ in 0..pages {
             let mut page = target.to_owned();
             if let Some((paging, cursor)) = paging.zip(list.cursor.take()) {
-                page = target_with_cursor(target, paging, &cursor);
+                page = request_path_with_cursor(target, paging, &cursor);
                 seen_cursors.push(cursor);
             }
-            let Some(json) = self.request(look_up.into(), &page, &mut list.steps).await? else {
-                return Ok(Completeness::Complete);
+            let Some(json) = self
+                .send_request(look_up.into(), &page, &mut list.steps)
+                .await?
+            else {
+                return Ok(LookUpCompleteness::Complete);
             };
-            let page = Page::read(self.adapter, look_up, &json, wanted.window());
-            let mut page = page.map_err(no_response)?;
+            let page = ParsedChargePage::from_response(
+                self.adapter,
+                look_up,
+                &json,
+                wanted.creation_time_window(),
+            );
+            let mut page = page.map_err(no_response_outcome)?;
             for charge in std::mem::take(&mut page.charges) {
                 // Every wrapper is kept, because it may show that a charge is somebody else's.
-                let by_time = look_up.matched.is_none() && object.role == ObjectRole::Charge;
-                wanted.check(&charge)?;
-                list.extend_to(charge.created_at);
+                let by_time =
+                    look_up.matched.is_none() && object.role == ProviderObjectRole::Charge;
+                wanted.check_charge(&charge)?;
+                list.extend_covered_time_range(charge.created_at);
                 // A busy hour has thousands of unrelated charges, which are dropped. Without any
                 // query, all are kept.
                 if !by_time
@@ -571,54 +639,54 @@ impl<'a> Asking<'a> {
                     || self
                         .queries
                         .iter()
-                        .any(|query| charge.may_be_of(query, None))
+                        .any(|query| charge.may_belong_to_payment(query, None))
                 {
                     list.charges.push(charge);
                 }
             }
             let Some(paging) = paging else {
-                return Ok(Completeness::Unpaged);
+                return Ok(LookUpCompleteness::Unpaged);
             };
             let next = page.next(&json, paging, seen_cursors.last());
-            let Some(cursor) = next.map_err(no_response)? else {
-                return Ok(Completeness::Complete);
+            let Some(cursor) = next.map_err(no_response_outcome)? else {
+                return Ok(LookUpCompleteness::Complete);
             };
             if seen_cursors.contains(&cursor) {
-                return Err(no_response(
+                return Err(no_response_outcome(
                     "the provider returned the same page cursor twice",
                 ));
             }
             list.cursor = Some(cursor);
         }
         Err(match look_up.matched {
-            None => Completeness::TooLong(pages),
-            Some(_) => no_response(format!("the list was cut off after {pages} pages")),
+            None => LookUpCompleteness::TooLong(pages),
+            Some(_) => no_response_outcome(format!("the list was cut off after {pages} pages")),
         })
     }
 
     /// Sends one request. Returns `None` if the provider says that there is no such object.
-    async fn request(
+    async fn send_request(
         &self,
-        expected: Expectation<'_>,
+        expected: ProviderRequestOptions<'_>,
         target: &str,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Json>, Completeness> {
+    ) -> Result<Option<Json>, LookUpCompleteness> {
         let asked = match expected.call {
-            Call::Get => format!("GET {target}"),
-            Call::Status(query, _) => describe_status(query, target),
+            LookUpRequestKind::Get => format!("GET {target}"),
+            LookUpRequestKind::Status(query, _) => describe_status_query(query, target),
         };
         let account = match (&self.adapter.account_header, &self.account) {
             (Some(header), Some(account)) => Some((header, account.as_str())),
             (None, Some(_)) => {
-                return Err(no_response(
+                return Err(no_response_outcome(
                     "the mapping has `provider_account`, but the adapter has no `account_header`",
                 ));
             }
             (_, None) => None,
         };
-        let sent = self.paced(expected.consistency, || {
+        let sent = self.send_rate_limited(expected.consistency, || {
             self.client
-                .call(expected.call, target, account, expected.headers)
+                .send_look_up_request(expected.call, target, account, expected.headers)
         });
         let reply = match timeout_at(self.deadline, sent).await {
             Ok(reply) => reply,
@@ -635,10 +703,10 @@ impl<'a> Asking<'a> {
                     request_id: None,
                     ..LookupStep::default()
                 });
-                return Err(no_response(why));
+                return Err(no_response_outcome(why));
             }
         };
-        let answer = understand(&reply, expected.absent, self.adapter, self.client);
+        let answer = classify_response(&reply, expected.absent, self.adapter, self.client);
         let status = reply.status.to_string();
         let answered = match &answer {
             Ok(Some(_)) => match reply.reused_after {
@@ -653,7 +721,7 @@ impl<'a> Asking<'a> {
             Err(why) => format!("{status}, {why}"),
         };
         let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
-        let body_sha256 = Some(hex(&Sha256::digest(&reply.body)));
+        let body_sha256 = Some(encode_hex(&Sha256::digest(&reply.body)));
         steps.push(LookupStep {
             asked,
             answered,
@@ -666,11 +734,11 @@ impl<'a> Asking<'a> {
         let rejected =
             matches!(reply.status, 400..=499 | 501) && !matches!(reply.status, 401 | 408 | 429);
         answer.map_err(|why| match expected.support {
-            Support::Optional if rejected => {
-                Completeness::Unsupported(format!("the provider rejects this filter ({why})"))
+            FilterSupport::Optional if rejected => {
+                LookUpCompleteness::Unsupported(format!("the provider rejects this filter ({why})"))
             }
-            Support::Optional | Support::Declared => {
-                Completeness::NoResponse { why, retry_after_s }
+            FilterSupport::Optional | FilterSupport::Declared => {
+                LookUpCompleteness::NoResponse { why, retry_after_s }
             }
         })
     }

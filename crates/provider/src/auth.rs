@@ -2,12 +2,12 @@
 
 use payments::evidence::Mode;
 
-use super::fixed::{Login, StatusQuery};
+use super::fixed::{SignedStatusQuery, TokenLoginKind};
 
 /// The way in which requests are authenticated. It holds the names of variables, never their values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Auth {
-    pub scheme: Scheme,
+    pub scheme: ProviderAuthScheme,
     pub variable: String,
     /// The variable with the second credential, such as a client id or a merchant code.
     pub user_variable: Option<String>,
@@ -25,26 +25,26 @@ pub struct Auth {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Scheme {
+pub enum ProviderAuthScheme {
     /// The secret goes into a header, after its prefix.
     #[default]
     Header,
     /// HTTP Basic. Without a second credential, the secret is the user name and the password is empty.
     Basic,
     /// The credentials are exchanged for a bearer token.
-    Login(Login),
+    Login(TokenLoginKind),
     /// The secret signs a status query and is never sent.
-    Signed(StatusQuery),
+    Signed(SignedStatusQuery),
 }
 
 impl Auth {
     /// Whether the scheme has a place for a second credential.
-    pub fn takes_user(&self) -> bool {
-        self.scheme != Scheme::Header || self.user_header.is_some()
+    pub fn accepts_second_credential(&self) -> bool {
+        self.scheme != ProviderAuthScheme::Header || self.user_header.is_some()
     }
 
     /// The mode that a key's prefix shows. The longest prefix decides, as with `sk_` and `sk_sbox_`.
-    pub fn mode_of(&self, key: &str) -> Option<Mode> {
+    pub fn mode_from_key_prefix(&self, key: &str) -> Option<Mode> {
         let modes = self.modes.iter();
         let fitting = modes.filter(|(_, prefix)| key.starts_with(prefix));
         let longest = fitting.max_by_key(|(_, prefix)| prefix.len());

@@ -9,98 +9,101 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use payments::calibration::probe::{Answer, PaidRow, Probe, SAMPLES, Subject, judge};
-use payments::calibration::{Calibration, CalibrationReport};
+use payments::calibration::probe::{
+    CALIBRATION_SAMPLE_SIZE, CalibrationTarget, PaidRow, PaidRowLookupOutcome, PaidRowTestLookup,
+    build_calibration_report,
+};
+use payments::calibration::{Calibration, ProviderCalibrationReport};
 use payments::evidence::{LookupOutcome, LookupStep, Mode, Observed};
 use payments::ids::ProviderRef;
-use payments::links::{LinkColumn, Links};
+use payments::links::{ChargeLinkColumn, Links};
 use payments::query::Query;
 
-use super::adapter::{Adapter, LookUp, Shape};
-use super::ask::Trace;
+use super::adapter::{Adapter, LookUp, LookUpResponseShape};
+use super::ask::LookUpTrace;
 use super::clock;
 use super::http::HttpProvider;
-use super::inspect::Wrappers;
-use super::object::PARENT;
-use super::template::Id;
+use super::inspect::WrapperObjectsToFetch;
+use super::object::PARENT_JSON_FIELD;
+use super::template::LookUpIdKind;
 
-/// The number of sampled payments that are also looked for without their stored id.
-const BLIND_SAMPLES: usize = 2;
+/// The number of sampled paid payments that calibration also looks up without their stored charge id.
+const SAMPLES_CHECKED_WITHOUT_CHARGE_ID: usize = 2;
 
 /// The calibrations of a provider's account.
 #[derive(Debug)]
-pub(super) struct Calibrations {
-    /// The adapter with the links of the last successful calibration.
+pub(super) struct ProviderCalibrationCache {
+    /// The adapter, including the id-to-field links that the last successful calibration detected.
     pub adapter: Arc<Adapter>,
-    /// The reports, by database.
-    pub reports: BTreeMap<String, CalibrationReport>,
-    /// The directory in which a calibration is kept that cannot be repeated at once.
+    /// The calibration report of each database.
+    pub reports: BTreeMap<String, ProviderCalibrationReport>,
+    /// The directory in which a calibration is saved, for a provider that does not allow it to be repeated immediately.
     pub directory: Option<PathBuf>,
 }
 
-/// The mode that charges should be in.
+/// The mode, live or test, that charges are expected to be in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ExpectedMode {
+pub struct ExpectedLiveOrTestMode {
     /// The mode that the configuration declares.
     pub declared: Option<Mode>,
-    /// The mode that the kind of environment suggests. It counts only while no paid payment shows
+    /// The mode, live or test, that the kind of environment suggests. It applies only while no paid payment shows
     /// otherwise.
     pub assumed: Option<Mode>,
 }
 
 impl HttpProvider {
-    fn calibrations(&self) -> MutexGuard<'_, Calibrations> {
+    fn lock_calibrations(&self) -> MutexGuard<'_, ProviderCalibrationCache> {
         self.calibrations
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the adapter with the links that calibration has learned.
-    pub(super) fn adapter(&self) -> Arc<Adapter> {
-        Arc::clone(&self.calibrations().adapter)
+    /// Returns the adapter, including the links from our ids to provider fields that calibration has detected.
+    pub(super) fn calibrated_adapter(&self) -> Arc<Adapter> {
+        Arc::clone(&self.lock_calibrations().adapter)
     }
 
     pub(super) fn is_calibrated(&self) -> bool {
-        let calibrations = self.calibrations();
+        let calibrations = self.lock_calibrations();
         let mut reports = calibrations.reports.values();
         reports.any(|report| report.calibration == Calibration::Confirmed)
     }
 
-    /// The declared and the learned links.
-    pub fn links(&self) -> Links {
-        self.adapter().links.clone()
+    /// Returns which provider field holds each of our ids, as declared or as detected by calibration.
+    pub fn merchant_id_field_mappings(&self) -> Links {
+        self.calibrated_adapter().links.clone()
     }
 
     /// The calibration for a database, while it is current.
-    pub fn calibration(&self, database: &str) -> Option<CalibrationReport> {
-        let report = self.calibrations().reports.get(database).cloned();
-        report.filter(|report| report.is_current(clock::now()))
+    pub fn current_calibration(&self, database: &str) -> Option<ProviderCalibrationReport> {
+        let report = self.lock_calibrations().reports.get(database).cloned();
+        report.filter(|report| report.is_still_valid(clock::now()))
     }
 
     /// Uses a calibration from now on, such as one that an earlier run saved.
-    pub fn adopt_calibration(&self, mut report: CalibrationReport) {
-        let mut calibrations = self.calibrations();
+    pub fn apply_calibration(&self, mut report: ProviderCalibrationReport) {
+        let mut calibrations = self.lock_calibrations();
         if report.found > 0 {
             let known = &calibrations.adapter.locations;
             report.locations.extend(known.iter().cloned());
-            calibrations.adapter = Arc::new(self.declared.calibrated(&report));
+            calibrations.adapter = Arc::new(self.declared.with_calibration_applied(&report));
         }
         calibrations.reports.insert(report.database.clone(), report);
     }
 
-    /// Looks up a few paid rows, and uses the resulting calibration for later look-ups.
-    pub async fn calibrate(
+    /// Looks up a few paid payments at the provider, and uses the resulting calibration for later look-ups.
+    pub async fn calibrate_on_paid_payments(
         &self,
         database: &str,
         rows: &[PaidRow],
-        mode: ExpectedMode,
-    ) -> CalibrationReport {
+        mode: ExpectedLiveOrTestMode,
+    ) -> ProviderCalibrationReport {
         let saved = self.saved_calibration(database, rows);
         let report = match saved {
             Some(report) => report,
             None => self.calibrate_afresh(database, rows, mode).boxed().await,
         };
-        self.adopt_calibration(report.clone());
+        self.apply_calibration(report.clone());
         report
     }
 
@@ -108,40 +111,46 @@ impl HttpProvider {
         &self,
         database: &str,
         rows: &[PaidRow],
-        mode: ExpectedMode,
-    ) -> CalibrationReport {
-        let (samples, others) = rows.split_at(rows.len().min(SAMPLES));
+        mode: ExpectedLiveOrTestMode,
+    ) -> ProviderCalibrationReport {
+        let (samples, others) = rows.split_at(rows.len().min(CALIBRATION_SAMPLE_SIZE));
         let mut adapter = Adapter::clone(&self.declared);
-        let (mut probes, steps) = self.probe_all(samples, &self.adapter()).await;
-        if let Some((linked, found)) = self.find_reference(&probes).await {
+        let (mut probes, steps) = self
+            .look_up_paid_sample_payments(samples, &self.calibrated_adapter())
+            .await;
+        if let Some((linked, found)) = self.find_reference_column(&probes).await {
             (adapter, probes) = (linked, found);
         }
-        let subject = Subject {
+        let subject = CalibrationTarget {
             provider: adapter.name.clone(),
             database: database.to_owned(),
             secret_variable: adapter.auth.as_ref().map(|auth| auth.variable.clone()),
             key_mode: self.key_mode,
             declared_mode: mode.declared,
             assumed_mode: mode.assumed,
-            declared_links: adapter.links_to_check(),
-            default_links: adapter.default_links(),
+            declared_links: adapter.verifiable_id_field_mappings(),
+            default_links: adapter.default_id_field_mappings(),
             learns_links: !adapter.link_fields.is_empty(),
             proves_by_time: adapter.look_ups.iter().any(|one| one.matched.is_none()),
         };
-        let learned = adapter.calibrated(&judge(&subject, &probes, clock::now()));
-        let blind = probes.iter_mut().take(BLIND_SAMPLES);
-        join_all(blind.map(|probe| self.probe_without_id(probe, &learned))).await;
-        let mut report = judge(&subject, &probes, clock::now());
-        if !adapter.main.fields.price.is_empty() && probes.iter().any(has_passed_on_fee) {
-            report.objects.insert(PARENT.to_owned());
+        let learned = adapter.with_calibration_applied(&build_calibration_report(
+            &subject,
+            &probes,
+            clock::now(),
+        ));
+        let blind = probes.iter_mut().take(SAMPLES_CHECKED_WITHOUT_CHARGE_ID);
+        join_all(blind.map(|probe| self.verify_found_without_charge_id(probe, &learned))).await;
+        let mut report = build_calibration_report(&subject, &probes, clock::now());
+        if !adapter.main.fields.price.is_empty() && probes.iter().any(has_customer_paid_fee) {
+            report.objects.insert(PARENT_JSON_FIELD.to_owned());
         }
         match &mut report.calibration {
             Calibration::Failed { why } => {
-                why.extend(refusal(&probes, &steps));
-                why.extend(reference_advice(&adapter, &probes));
+                why.extend(missing_permission_advice(&probes, &steps));
+                why.extend(reference_setting_advice(&adapter, &probes));
             }
             Calibration::Confirmed => {
-                report.locations = self.all_locations(learned, others).await;
+                report.locations = self.discover_locations(learned, others).await;
                 self.save_calibration(&report, samples);
             }
             Calibration::NoPaidRows => {}
@@ -149,28 +158,31 @@ impl HttpProvider {
         report
     }
 
-    /// Looks up the rows, and returns the results up to the first that got no response.
-    async fn probe_all<'r>(
+    /// Looks up paid payments at the provider, and returns the results up to the first that got no response.
+    async fn look_up_paid_sample_payments<'r>(
         &self,
         rows: impl IntoIterator<Item = &'r PaidRow>,
         adapter: &Adapter,
-    ) -> (Vec<Probe<'r>>, Vec<LookupStep>) {
-        let turn = self.check_pause();
+    ) -> (Vec<PaidRowTestLookup<'r>>, Vec<LookupStep>) {
+        let turn = self.ensure_not_backing_off();
         let mut probing = Vec::new();
         for row in rows {
             let turn = turn.clone();
             probing.push(async move {
                 let mut steps = Vec::new();
                 let answer = match turn {
-                    Ok(()) => self.probe(row, adapter, &mut steps).await,
-                    Err(why) => Answer::Unanswered(why),
+                    Ok(()) => {
+                        self.look_up_paid_sample_payment(row, adapter, &mut steps)
+                            .await
+                    }
+                    Err(why) => PaidRowLookupOutcome::Unanswered(why),
                 };
-                (Probe { row, answer }, steps)
+                (PaidRowTestLookup { row, answer }, steps)
             });
         }
         let (mut probes, mut steps) = (Vec::new(), Vec::new());
         for (probe, own) in join_all(probing).await {
-            let is_unanswered = matches!(probe.answer, Answer::Unanswered(_));
+            let is_unanswered = matches!(probe.answer, PaidRowLookupOutcome::Unanswered(_));
             probes.push(probe);
             steps.extend(own);
             if is_unanswered {
@@ -180,101 +192,143 @@ impl HttpProvider {
         (probes, steps)
     }
 
-    async fn probe(&self, row: &PaidRow, adapter: &Adapter, steps: &mut Vec<LookupStep>) -> Answer {
-        let stored = row.provider_ref.as_ref().filter(|_| adapter.asks_by_id());
+    async fn look_up_paid_sample_payment(
+        &self,
+        row: &PaidRow,
+        adapter: &Adapter,
+        steps: &mut Vec<LookupStep>,
+    ) -> PaidRowLookupOutcome {
+        let stored = row
+            .provider_ref
+            .as_ref()
+            .filter(|_| adapter.has_look_up_by_id());
         if let Some(id) = stored {
-            let answer = self.probe_by_id(row, id, steps).await;
-            if answer != Answer::Missing {
+            let answer = self.look_up_sample_by_charge_id(row, id, steps).await;
+            if answer != PaidRowLookupOutcome::Missing {
                 return answer;
             }
         }
-        let blind = row.query_without_id(&adapter.links);
-        let other_kind = stored.and_then(|id| adapter.unsupported_id(id));
+        let blind = row.lookup_without_provider_id(&adapter.links);
+        let other_kind = stored.and_then(|id| adapter.explain_unsupported_id(id));
         if stored.is_some() && other_kind.is_none() && adapter.main.fields.checkout.is_empty() {
-            return Answer::Missing;
+            return PaidRowLookupOutcome::Missing;
         }
-        let hits = match self.outcome_of(&blind, adapter).await {
+        let hits = match self.look_up_using_adapter(&blind, adapter).await {
             LookupOutcome::Found { observed, .. } => observed,
             LookupOutcome::Unreachable { why, .. } if stored.is_none() => {
-                return Answer::Unanswered(why);
+                return PaidRowLookupOutcome::Unanswered(why);
             }
             LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Vec::new(),
         };
-        let is_stored = |hit: &&Observed| row.provider_ref.as_ref().is_some_and(|id| hit.is(id));
+        let is_stored = |hit: &&Observed| {
+            row.provider_ref
+                .as_ref()
+                .is_some_and(|id| hit.is_known_by_id(id))
+        };
         let fits = |hit: &Observed| {
             is_stored(&hit) || row.money.as_ref().is_none_or(|ours| *ours == hit.money())
         };
         match (stored, hits.iter().find(is_stored), other_kind) {
-            (None, ..) if hits.is_empty() => Answer::Missing,
-            (None, ..) if hits.iter().any(fits) => Answer::FoundWithoutId,
-            (None, ..) => Answer::AnotherCharge,
+            (None, ..) if hits.is_empty() => PaidRowLookupOutcome::Missing,
+            (None, ..) if hits.iter().any(fits) => PaidRowLookupOutcome::FoundWithoutId,
+            (None, ..) => PaidRowLookupOutcome::AnotherCharge,
             // The checkout cannot be read, but its payment names it.
-            (Some(_), Some(hit), _) => self.probe_by_id(row, &hit.provider_ref, steps).await,
-            (Some(_), None, None) => Answer::Missing,
+            (Some(_), Some(hit), _) => {
+                self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
+                    .await
+            }
+            (Some(_), None, None) => PaidRowLookupOutcome::Missing,
             (Some(_), None, Some(why)) => {
                 match hits.iter().find(|hit| !hit.is_unattributed() && fits(hit)) {
-                    Some(hit) => self.probe_by_id(row, &hit.provider_ref, steps).await,
-                    None => Answer::OtherKindOfId(why),
+                    Some(hit) => {
+                        self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
+                            .await
+                    }
+                    None => PaidRowLookupOutcome::OtherKindOfId(why),
                 }
             }
         }
     }
 
-    async fn probe_by_id(
+    async fn look_up_sample_by_charge_id(
         &self,
         row: &PaidRow,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Answer {
-        let found = self.inspect_now(id, row.account.as_ref(), Wrappers::All, steps);
+    ) -> PaidRowLookupOutcome {
+        let found = self.inspect_charge_ignoring_backoff(
+            id,
+            row.account.as_ref(),
+            WrapperObjectsToFetch::All,
+            steps,
+        );
         match found.await {
-            Ok(Some(inspected)) => Answer::Found(Box::new(inspected)),
-            Ok(None) => Answer::Missing,
-            Err(why) => Answer::Unanswered(why),
+            Ok(Some(inspected)) => PaidRowLookupOutcome::Found(Box::new(inspected)),
+            Ok(None) => PaidRowLookupOutcome::Missing,
+            Err(why) => PaidRowLookupOutcome::Unanswered(why),
         }
     }
 
-    /// Asks for a charge that was found by its id with the look-ups that would prove its absence.
-    async fn probe_without_id(&self, probe: &mut Probe<'_>, adapter: &Adapter) {
-        let Answer::Found(inspected) = &probe.answer else {
+    /// Checks that a charge which was found by its stored id is also found without it, by the look-ups that are relied
+    /// on to prove that a charge is absent.
+    async fn verify_found_without_charge_id(
+        &self,
+        probe: &mut PaidRowTestLookup<'_>,
+        adapter: &Adapter,
+    ) {
+        let PaidRowLookupOutcome::Found(inspected) = &probe.answer else {
             return;
         };
-        let blind = probe.row.query_without_id(&adapter.links);
+        let blind = probe.row.lookup_without_provider_id(&adapter.links);
         let mut by_our_ids = adapter.clone();
         let can_be_sent = |look_up: &LookUp| {
-            let mut ids = look_up.path.ids();
-            ids.all(|id| id.value(&blind, adapter.key_encoding).is_some())
+            let mut ids = look_up.path.id_placeholders();
+            ids.all(|id| {
+                id.id_value_of_payment(&blind, adapter.key_encoding)
+                    .is_some()
+            })
         };
         by_our_ids.look_ups.retain(|look_up| {
-            look_up.matched.is_some() && look_up.is_complete() && can_be_sent(look_up)
+            look_up.matched.is_some()
+                && look_up.returns_all_payment_charges()
+                && can_be_sent(look_up)
         });
         if by_our_ids.look_ups.is_empty() {
             return;
         }
         let is_same = |hit: &Observed| hit.is_same_charge(&inspected.charge);
-        probe.answer = match self.outcome_of(&blind, &by_our_ids).await {
+        probe.answer = match self.look_up_using_adapter(&blind, &by_our_ids).await {
             LookupOutcome::Found { observed, .. } if observed.iter().any(is_same) => return,
             LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-                Answer::FoundOnlyByStoredId(inspected.clone())
+                PaidRowLookupOutcome::FoundOnlyByStoredId(inspected.clone())
             }
-            LookupOutcome::Unreachable { why, .. } => Answer::Unanswered(why),
+            LookupOutcome::Unreachable { why, .. } => PaidRowLookupOutcome::Unanswered(why),
         };
     }
 
-    /// Tries our other ids as the reference, where no charge can be read by a stored id and our
-    /// payment's id does not find them. Returns the adapter that finds all rows, with its results.
-    async fn find_reference<'r>(&self, probes: &[Probe<'r>]) -> Option<(Adapter, Vec<Probe<'r>>)> {
-        const COLUMNS: [LinkColumn; 4] = [
-            LinkColumn::Reference,
-            LinkColumn::OrderCode,
-            LinkColumn::Order,
-            LinkColumn::Key,
+    /// Tries our other ids as the merchant reference, if no charge can be fetched by a stored id and our payment id
+    /// finds none. Returns the adapter that finds all sampled payments, with its results.
+    async fn find_reference_column<'r>(
+        &self,
+        probes: &[PaidRowTestLookup<'r>],
+    ) -> Option<(Adapter, Vec<PaidRowTestLookup<'r>>)> {
+        const CANDIDATE_REFERENCE_COLUMNS: [ChargeLinkColumn; 4] = [
+            ChargeLinkColumn::Reference,
+            ChargeLinkColumn::OrderCode,
+            ChargeLinkColumn::Order,
+            ChargeLinkColumn::Key,
         ];
         let declared = &self.declared;
-        let is_missed =
-            |one: &Probe<'_>| matches!(one.answer, Answer::Missing | Answer::AnotherCharge);
-        let has_id = |one: &Probe<'_>| declared.asks_by_id() && one.row.provider_ref.is_some();
-        let is_by_payment = |one: &LookUp| one.matched == Some(Id::Payment);
+        let is_missed = |one: &PaidRowTestLookup<'_>| {
+            matches!(
+                one.answer,
+                PaidRowLookupOutcome::Missing | PaidRowLookupOutcome::AnotherCharge
+            )
+        };
+        let has_id = |one: &PaidRowTestLookup<'_>| {
+            declared.has_look_up_by_id() && one.row.provider_ref.is_some()
+        };
+        let is_by_payment = |one: &LookUp| one.matched == Some(LookUpIdKind::Payment);
         let missed = probes.iter().find(|one| is_missed(one))?.row;
         if probes.iter().any(has_id)
             || !declared.links.is_empty()
@@ -282,53 +336,59 @@ impl HttpProvider {
         {
             return None;
         }
-        let mut tried = vec![missed.value(LinkColumn::Payment), None];
-        for column in COLUMNS {
-            if tried.contains(&missed.value(column)) {
+        let mut tried = vec![missed.link_column_value(ChargeLinkColumn::Payment), None];
+        for column in CANDIDATE_REFERENCE_COLUMNS {
+            if tried.contains(&missed.link_column_value(column)) {
                 continue;
             }
-            tried.push(missed.value(column));
-            let linked = declared.with_reference(column)?;
+            tried.push(missed.link_column_value(column));
+            let linked = declared.with_reference_column(column)?;
             let mut by_reference = linked.clone();
             by_reference.look_ups.retain(|one| one.matched.is_some());
             let rows = probes.iter().map(|one| one.row);
-            let (found, _) = self.probe_all(rows, &by_reference).await;
-            if found.iter().all(Probe::is_found) {
+            let (found, _) = self.look_up_paid_sample_payments(rows, &by_reference).await;
+            if found.iter().all(PaidRowTestLookup::is_found) {
                 return Some((linked, found));
             }
         }
         None
     }
 
-    async fn outcome_of(&self, query: &Query, adapter: &Adapter) -> LookupOutcome {
-        let mut asking = self.asking(std::slice::from_ref(query), adapter);
-        asking.outcome(query, &mut Trace::new()).await
+    async fn look_up_using_adapter(&self, query: &Query, adapter: &Adapter) -> LookupOutcome {
+        let mut asking = self.new_look_up_runner(std::slice::from_ref(query), adapter);
+        asking.look_up_payment(query, &mut LookUpTrace::new()).await
     }
 }
 
-/// Whether a sampled charge agrees with its row only because a fee of the customer's was left out.
-/// Such a charge has a captured amount, which the provider itself does not report.
-fn has_passed_on_fee(probe: &Probe<'_>) -> bool {
-    matches!(&probe.answer, Answer::Found(found) if found.charge.money.captured.is_some())
+/// Whether a sampled charge matches its payment row only because a fee that the customer paid was left out. Such a
+/// charge has a captured amount, which the provider itself does not report.
+fn has_customer_paid_fee(probe: &PaidRowTestLookup<'_>) -> bool {
+    matches!(&probe.answer, PaidRowLookupOutcome::Found(found) if found.charge.money.captured.is_some())
 }
 
 /// Names a request that the key was not allowed to make, if a paid payment was not found.
-fn refusal(probes: &[Probe<'_>], steps: &[LookupStep]) -> Option<String> {
-    probes.iter().find(|one| one.answer == Answer::Missing)?;
+fn missing_permission_advice(
+    probes: &[PaidRowTestLookup<'_>],
+    steps: &[LookupStep],
+) -> Option<String> {
+    probes
+        .iter()
+        .find(|one| one.answer == PaidRowLookupOutcome::Missing)?;
     let step = steps.iter().find(|step| step.answered.starts_with("403"))?;
     Some(format!(" The key also needs the right for {}.", step.asked))
 }
 
 /// Names the likeliest fix where a provider that is asked by our reference misses a paid payment.
-fn reference_advice(adapter: &Adapter, probes: &[Probe<'_>]) -> Option<String> {
-    let is_missed = |probe: &Probe<'_>| {
+fn reference_setting_advice(adapter: &Adapter, probes: &[PaidRowTestLookup<'_>]) -> Option<String> {
+    let is_missed = |probe: &PaidRowTestLookup<'_>| {
         matches!(
             probe.answer,
-            Answer::Missing | Answer::FoundOnlyByStoredId(_)
+            PaidRowLookupOutcome::Missing | PaidRowLookupOutcome::FoundOnlyByStoredId(_)
         )
     };
-    let is_by_reference =
-        |one: &LookUp| one.shape == Shape::One && one.matched != Some(Id::ProviderRef);
+    let is_by_reference = |one: &LookUp| {
+        one.shape == LookUpResponseShape::One && one.matched != Some(LookUpIdKind::ProviderRef)
+    };
     (probes.iter().any(is_missed) && adapter.look_ups.iter().any(is_by_reference)).then(|| {
         let name = &adapter.name;
         let caveat = adapter.caveats.not_found.as_deref().unwrap_or_default();

@@ -5,12 +5,12 @@ use payments::query::Query;
 use payments::time::{Instant, Seconds};
 
 use super::adapter::Adapter;
-use super::ask::Completeness;
-use super::conclude::Part;
+use super::ask::LookUpCompleteness;
+use super::conclude::LookUpWithResponse;
 
-/// `[limits]` of an adapter.
+/// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Caveats {
+pub struct ProviderLimitationWarnings {
     /// A sentence that is shown with every successful charge.
     pub paid: Option<String>,
     /// A sentence that is shown with a refund or chargeback whose amount was not read.
@@ -22,10 +22,10 @@ pub struct Caveats {
     pub refunds: RefundVisibility,
 }
 
-pub fn apply(
+pub fn apply_provider_limitations(
     adapter: &Adapter,
     query: &Query,
-    responses: &[Part<'_>],
+    responses: &[LookUpWithResponse<'_>],
     mut outcome: LookupOutcome,
     now: Instant,
 ) -> LookupOutcome {
@@ -38,23 +38,26 @@ pub fn apply(
                 hit.details.caveats.extend(adapter.caveats.paid.clone());
                 hit.details.refund_visibility = adapter.caveats.refunds;
             }
-            for hit in observed.iter_mut().filter(|hit| lacks_returned_amount(hit)) {
+            for hit in observed
+                .iter_mut()
+                .filter(|hit| lacks_refund_or_chargeback_amount(hit))
+            {
                 hit.details.caveats.extend(adapter.caveats.returned.clone());
             }
             let Some(delay) = adapter.decline_final_after else {
                 return outcome;
             };
-            reopen_recent_declines(observed, query, delay, now);
-            let is_read = |(_, part): &Part<'_>| {
+            treat_recent_declines_as_pending(observed, query, delay, now);
+            let is_read = |(_, part): &LookUpWithResponse<'_>| {
                 matches!(
                     part.rest,
-                    Completeness::Complete
-                        | Completeness::NotAsked(_)
-                        | Completeness::Unsupported(_)
+                    LookUpCompleteness::Complete
+                        | LookUpCompleteness::NotAsked(_)
+                        | LookUpCompleteness::Unsupported(_)
                 )
             };
             if responses.iter().all(is_read)
-                && has_ended(observed, query, adapter.terms.settle, now)
+                && are_all_declines_final(observed, query, adapter.terms.settle, now)
             {
                 *others = Absence::Consistent;
             }
@@ -69,19 +72,24 @@ pub fn apply(
     outcome
 }
 
-fn lacks_returned_amount(hit: &Observed) -> bool {
+fn lacks_refund_or_chargeback_amount(hit: &Observed) -> bool {
     hit.class == Class::ChargedBack
         || (hit.class == Class::Reversed && hit.money.refunded.is_none())
 }
 
 /// The time of a charge, or of our request where the provider gives none.
-fn made_at(hit: &Observed, query: &Query) -> Option<Instant> {
+fn charge_or_request_time(hit: &Observed, query: &Query) -> Option<Instant> {
     hit.created_at.or(query.window.map(|window| window.from))
 }
 
-/// A decline that the bank may still overturn is pending. Beside a successful charge it is only
-/// mentioned, so that a customer who paid at the second attempt does not wait for days.
-fn reopen_recent_declines(observed: &mut [Observed], query: &Query, delay: Seconds, now: Instant) {
+/// Treats a decline that the bank may still overturn as pending. If the payment also has a successful charge, the
+/// decline only adds a warning, so that a customer who paid at the second attempt does not wait for days.
+fn treat_recent_declines_as_pending(
+    observed: &mut [Observed],
+    query: &Query,
+    delay: Seconds,
+    now: Instant,
+) {
     if delay == Seconds(0) {
         return;
     }
@@ -89,7 +97,7 @@ fn reopen_recent_declines(observed: &mut [Observed], query: &Query, delay: Secon
     let has_paid = observed.iter().any(is_paid);
     let mut mentions = Vec::new();
     for hit in observed.iter_mut() {
-        let until = delay.after(made_at(hit, query).unwrap_or(now));
+        let until = delay.after(charge_or_request_time(hit, query).unwrap_or(now));
         if hit.class != Class::Failed || hit.is_unattributed() || until <= now {
             continue;
         }
@@ -108,10 +116,16 @@ fn reopen_recent_declines(observed: &mut [Observed], query: &Query, delay: Secon
 }
 
 /// Whether all of the payment's own charges were declined so long ago that a search would show a later one.
-fn has_ended(observed: &[Observed], query: &Query, settle: Seconds, now: Instant) -> bool {
+fn are_all_declines_final(
+    observed: &[Observed],
+    query: &Query,
+    settle: Seconds,
+    now: Instant,
+) -> bool {
     let is_over = |hit: &Observed| {
-        hit.class == Class::Failed && made_at(hit, query).is_some_and(|at| settle.after(at) < now)
+        hit.class == Class::Failed
+            && charge_or_request_time(hit, query).is_some_and(|at| settle.after(at) < now)
     };
-    let own = || observed.iter().filter(|hit| hit.has_own_id_of(query));
+    let own = || observed.iter().filter(|hit| hit.matches_queried_ids(query));
     own().next().is_some() && own().all(is_over)
 }

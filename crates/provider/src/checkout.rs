@@ -14,8 +14,14 @@ use payments::time::Instant;
 use super::adapter::Adapter;
 use super::read::Charge;
 
-/// Leaves either each checkout or its payments in a look-up, whichever request has found them.
-pub fn fold(adapter: &Adapter, query: &Query, outcome: &mut LookupOutcome, now: Instant) {
+/// Keeps either each checkout or its payments in the outcome of a look-up, but not both, regardless of which request
+/// found them.
+pub fn keep_checkout_or_payments(
+    adapter: &Adapter,
+    query: &Query,
+    outcome: &mut LookupOutcome,
+    now: Instant,
+) {
     let is_over =
         adapter.decline_final_after.is_some() && query.window.is_some_and(|window| window.to < now);
     let has_checkouts = adapter.objects.iter().any(|one| !one.payments.is_empty());
@@ -38,8 +44,8 @@ pub fn fold(adapter: &Adapter, query: &Query, outcome: &mut LookupOutcome, now: 
     }
 }
 
-/// Returns the one charge that best shows the state of a checkout, given it and its payments.
-pub fn representative(charges: Vec<Charge>) -> Option<Charge> {
+/// Given a hosted checkout and its payments, returns the one that best shows the checkout's state.
+pub fn representative_charge(charges: Vec<Charge>) -> Option<Charge> {
     charges.into_iter().min_by_key(|charge| {
         let rank = match charge.class {
             Class::Succeeded | Class::Disputed | Class::Refunding => 0,
@@ -55,18 +61,18 @@ pub fn representative(charges: Vec<Charge>) -> Option<Charge> {
 
 /// Leaves the id of each checkout on the one listed charge that pays it. A paid row that stores the
 /// id is then not compared with an earlier attempt, and does not record a second charge.
-pub fn assign_to_paying(charges: &mut [Charge]) {
+pub fn assign_checkout_to_paying_charge(charges: &mut [Charge]) {
     let mut sharing: Vec<&mut Charge> = charges
         .iter_mut()
-        .filter(|charge| !charge.checkouts().is_empty())
+        .filter(|charge| !charge.checkout_ids().is_empty())
         .collect();
     sharing.sort_by_key(|charge| (charge.class != Class::Succeeded, charge.created_at));
     let mut paid: BTreeSet<ProviderRef> = BTreeSet::new();
     for charge in sharing {
-        let is_taken = charge.checkouts().iter().any(|id| paid.contains(id));
+        let is_taken = charge.checkout_ids().iter().any(|id| paid.contains(id));
         if is_taken || matches!(charge.class, Class::Failed | Class::Open) {
-            charge.leave_checkout();
+            charge.remove_checkout_ids();
         }
-        paid.extend(charge.checkouts().iter().cloned());
+        paid.extend(charge.checkout_ids().iter().cloned());
     }
 }

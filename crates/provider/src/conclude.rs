@@ -5,36 +5,45 @@
 
 use std::collections::BTreeMap;
 
-use payments::evidence::{Absence, Class, FoundBy, LookupOutcome, Observed};
+use payments::evidence::{Absence, ChargeMatchBasis, Class, LookupOutcome, Observed};
 use payments::ids::ProviderRef;
 use payments::query::Query;
-use payments::spelling::{Spelling, same_order};
+use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
-use super::adapter::{Consistency, LookUp, Support};
-use super::ask::{Completeness, LookUpResponse};
-use super::reply::AttemptPeriod;
-use super::template::{Id, NotAsked};
+use super::adapter::{FilterSupport, LookUp, LookUpConsistency};
+use super::ask::{LookUpCompleteness, LookUpResponse};
+use super::reply::AttemptPeriodListing;
+use super::template::{LookUpIdKind, LookUpSkipReason};
 
-pub type Part<'a> = (&'a LookUp, LookUpResponse);
+pub type LookUpWithResponse<'a> = (&'a LookUp, LookUpResponse);
 
 /// Returns the overall outcome of the given look-ups.
-pub fn conclude(query: &Query, responses: &[Part<'_>], period: AttemptPeriod) -> LookupOutcome {
-    let Some(observed) = merged(query, responses) else {
-        return unreachable("two look-ups disagree about the same charge; look it up again");
+pub fn combine_look_up_results(
+    query: &Query,
+    responses: &[LookUpWithResponse<'_>],
+    period: AttemptPeriodListing,
+) -> LookupOutcome {
+    let Some(observed) = merge_charges(query, responses) else {
+        return unreachable_outcome(
+            "two look-ups disagree about the same charge; look it up again",
+        );
     };
-    let (complete, failed) = (is_complete(responses), failed(query, responses, &observed));
+    let (complete, failed) = (
+        are_all_charges_known(responses),
+        describe_failed_look_ups(query, responses, &observed),
+    );
     // A declined charge of another payment took no money. If all charges are known, this payment
     // has none.
     let declined = |hit: &Observed| hit.class == Class::Failed;
     let none_of_it = complete
         && observed
             .iter()
-            .all(|hit| declined(hit) && !is_own(hit, query));
+            .all(|hit| declined(hit) && !belongs_to_payment(hit, query));
     if !observed.is_empty() && !none_of_it {
         return LookupOutcome::Found {
             observed,
             unanswered: failed.map(|(why, _)| why),
-            others: absence(responses),
+            others: certainty_that_no_charge_exists(responses),
         };
     }
     if let Some((why, retry_after_s)) = failed {
@@ -42,13 +51,13 @@ pub fn conclude(query: &Query, responses: &[Part<'_>], period: AttemptPeriod) ->
     }
     if responses
         .iter()
-        .all(|(_, part)| matches!(part.rest, Completeness::NotAsked(_)))
+        .all(|(_, part)| matches!(part.rest, LookUpCompleteness::NotAsked(_)))
     {
         return match period {
-            AttemptPeriod::List => {
-                unreachable("the record has no id that this provider can look up")
+            AttemptPeriodListing::List => {
+                unreachable_outcome("the record has no id that this provider can look up")
             }
-            AttemptPeriod::Skip => LookupOutcome::NotFound {
+            AttemptPeriodListing::Skip => LookupOutcome::NotFound {
                 absence: Absence::MayHaveMissed,
                 why: "the provider has no search by our ids".to_owned(),
             },
@@ -56,10 +65,13 @@ pub fn conclude(query: &Query, responses: &[Part<'_>], period: AttemptPeriod) ->
     }
     let mut why: Vec<String> = responses
         .iter()
-        .map(|(look_up, part)| describe_result(look_up, part))
+        .map(|(look_up, part)| describe_look_up_result(look_up, part))
         .collect();
-    if !responses.iter().any(|(_, part)| was_answered(part)) {
-        return unreachable(&why.join("; "));
+    if !responses
+        .iter()
+        .any(|(_, part)| was_look_up_sent_and_supported(part))
+    {
+        return unreachable_outcome(&why.join("; "));
     }
     why.extend(observed.iter().map(|hit| {
         format!(
@@ -68,19 +80,19 @@ pub fn conclude(query: &Query, responses: &[Part<'_>], period: AttemptPeriod) ->
         )
     }));
     LookupOutcome::NotFound {
-        absence: absence(responses),
+        absence: certainty_that_no_charge_exists(responses),
         why: why.join("; "),
     }
 }
 
-fn was_answered(part: &LookUpResponse) -> bool {
+fn was_look_up_sent_and_supported(part: &LookUpResponse) -> bool {
     !matches!(
         part.rest,
-        Completeness::NotAsked(_) | Completeness::Unsupported(_)
+        LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)
     )
 }
 
-fn unreachable(why: &str) -> LookupOutcome {
+fn unreachable_outcome(why: &str) -> LookupOutcome {
     LookupOutcome::Unreachable {
         why: why.to_owned(),
         retry_after_s: None,
@@ -89,18 +101,18 @@ fn unreachable(why: &str) -> LookupOutcome {
 
 /// Whether the responses certainly hold all charges of the payment. That takes one list by our id,
 /// or the lists by time of every kind of object together.
-pub fn is_complete(responses: &[Part<'_>]) -> bool {
-    let is_whole = |(look_up, part): &&Part<'_>| {
-        look_up.is_complete()
-            && part.rest == Completeness::Complete
-            && !(part.hits.is_empty() && look_up.absence_is_unreliable())
+pub fn are_all_charges_known(responses: &[LookUpWithResponse<'_>]) -> bool {
+    let is_whole = |(look_up, part): &&LookUpWithResponse<'_>| {
+        look_up.returns_all_payment_charges()
+            && part.rest == LookUpCompleteness::Complete
+            && !(part.hits.is_empty() && look_up.may_falsely_report_not_found())
     };
     let by_time = || {
         responses
             .iter()
             .filter(|(look_up, _)| look_up.matched.is_none())
     };
-    let is_listed = |(wanted, _): &Part<'_>| {
+    let is_listed = |(wanted, _): &LookUpWithResponse<'_>| {
         let mut lists = by_time().filter(is_whole);
         lists.any(|(look_up, _)| look_up.object == wanted.object)
     };
@@ -110,32 +122,35 @@ pub fn is_complete(responses: &[Part<'_>]) -> bool {
 
 /// Returns every charge once, or `None` if two equally reliable responses describe one charge
 /// differently.
-fn merged(query: &Query, responses: &[Part<'_>]) -> Option<Vec<Observed>> {
+fn merge_charges(query: &Query, responses: &[LookUpWithResponse<'_>]) -> Option<Vec<Observed>> {
     let mut hits: BTreeMap<&ProviderRef, (&LookUp, Observed)> = BTreeMap::new();
     for (look_up, part) in responses {
         for hit in &part.hits {
             let mut newer = hit.clone();
-            if look_up.matched.is_none() && !is_own(hit, query) && !is_of_order(hit, query) {
-                newer.details.found_by = FoundBy::AmountAndTime;
+            if look_up.matched.is_none()
+                && !belongs_to_payment(hit, query)
+                && !belongs_to_order(hit, query)
+            {
+                newer.details.found_by = ChargeMatchBasis::AmountAndTime;
             }
             let Some((first, known)) = hits.get_mut(&hit.provider_ref) else {
                 hits.insert(&hit.provider_ref, (look_up, newer));
                 continue;
             };
-            add_ids(&mut newer, known);
-            add_ids(known, &newer);
+            merge_charge_ids(&mut newer, known);
+            merge_charge_ids(known, &newer);
             match (first.consistency, look_up.consistency) {
-                (Consistency::Search, Consistency::Strong) => {
+                (LookUpConsistency::Search, LookUpConsistency::Strong) => {
                     *first = look_up;
                     *known = newer;
                 }
-                (Consistency::Strong, Consistency::Search) => {}
+                (LookUpConsistency::Strong, LookUpConsistency::Search) => {}
                 // An attempt whose payment intent could not be read again does not contradict that intent.
                 _ if first.object != look_up.object && newer.class == Class::Failed => {}
                 _ if first.object != look_up.object && known.class == Class::Failed => {
                     *known = newer;
                 }
-                _ if disagree(known, &newer) => return None,
+                _ if observations_disagree(known, &newer) => return None,
                 _ => {}
             }
         }
@@ -143,11 +158,11 @@ fn merged(query: &Query, responses: &[Part<'_>]) -> Option<Vec<Observed>> {
     Some(hits.into_values().map(|(_, hit)| hit).collect())
 }
 
-/// Adds the ids that another response has for the same charge. One of them may have come through a
-/// wrapper.
-fn add_ids(hit: &mut Observed, other: &Observed) {
+/// Adds the ids that another response has for the same charge. One response may have come through a wrapper object,
+/// such as a Checkout Session.
+fn merge_charge_ids(hit: &mut Observed, other: &Observed) {
     for alias in &other.aliases {
-        if !hit.is(alias) {
+        if !hit.is_known_by_id(alias) {
             hit.aliases.push(alias.clone());
         }
     }
@@ -157,12 +172,12 @@ fn add_ids(hit: &mut Observed, other: &Observed) {
         .provider_key
         .take()
         .or_else(|| other.provider_key.clone());
-    if other.details.found_by == FoundBy::Id {
-        hit.details.found_by = FoundBy::Id;
+    if other.details.found_by == ChargeMatchBasis::Id {
+        hit.details.found_by = ChargeMatchBasis::Id;
     }
 }
 
-fn disagree(one: &Observed, other: &Observed) -> bool {
+fn observations_disagree(one: &Observed, other: &Observed) -> bool {
     one.class != other.class
         || one.money != other.money
         || one.mode != other.mode
@@ -171,73 +186,78 @@ fn disagree(one: &Observed, other: &Observed) -> bool {
         || one.provider_key != other.provider_key
 }
 
-fn is_of_order(hit: &Observed, query: &Query) -> bool {
+fn belongs_to_order(hit: &Observed, query: &Query) -> bool {
     let orders = hit.order.as_ref().zip(query.order.as_ref());
-    orders
-        .is_some_and(|(theirs, ours)| same_order(theirs.as_str(), ours.as_str()) != Spelling::Other)
+    orders.is_some_and(|(theirs, ours)| {
+        compare_order_ids(theirs.as_str(), ours.as_str()) != OrderIdSimilarity::Other
+    })
 }
 
-fn is_own(hit: &Observed, query: &Query) -> bool {
+fn belongs_to_payment(hit: &Observed, query: &Query) -> bool {
     (query.provider_key.is_some() && hit.provider_key == query.provider_key)
         || (query.payment.is_some() && hit.reference == query.payment)
         || query
             .provider_ref
             .as_ref()
-            .is_some_and(|wanted| carries(hit, wanted))
+            .is_some_and(|wanted| has_provider_ref(hit, wanted))
 }
 
-fn carries(hit: &Observed, wanted: &ProviderRef) -> bool {
+fn has_provider_ref(hit: &Observed, wanted: &ProviderRef) -> bool {
     hit.provider_ref == *wanted || hit.aliases.contains(wanted)
 }
 
 /// Describes the failed look-ups that could have found more charges.
-fn failed(
+fn describe_failed_look_ups(
     query: &Query,
-    responses: &[Part<'_>],
+    responses: &[LookUpWithResponse<'_>],
     observed: &[Observed],
 ) -> Option<(String, Option<u64>)> {
-    let complete = is_complete(responses);
+    let complete = are_all_charges_known(responses);
     let stored_is_there = || {
         let stored = query.provider_ref.as_ref();
-        stored.is_some_and(|stored| observed.iter().any(|hit| carries(hit, stored)))
+        stored.is_some_and(|stored| observed.iter().any(|hit| has_provider_ref(hit, stored)))
     };
     // Some providers answer an unknown parameter with a server error. That must not block what the others found.
     let found_by_declared = responses
         .iter()
-        .any(|(look_up, part)| look_up.support == Support::Declared && !part.hits.is_empty());
+        .any(|(look_up, part)| look_up.support == FilterSupport::Declared && !part.hits.is_empty());
     let needed = |look_up: &LookUp| match (look_up.matched, look_up.consistency) {
-        _ if look_up.support == Support::Optional && found_by_declared => false,
+        _ if look_up.support == FilterSupport::Optional && found_by_declared => false,
         _ if !complete => true,
-        (_, Consistency::Search)
-        | (None | Some(Id::ProviderKey | Id::Payment), Consistency::Strong) => false,
-        (Some(Id::ProviderRef), Consistency::Strong) => !stored_is_there(),
-        (Some(Id::Order), Consistency::Strong) => true,
+        (_, LookUpConsistency::Search)
+        | (
+            None | Some(LookUpIdKind::ProviderKey | LookUpIdKind::Payment),
+            LookUpConsistency::Strong,
+        ) => false,
+        (Some(LookUpIdKind::ProviderRef), LookUpConsistency::Strong) => !stored_is_there(),
+        (Some(LookUpIdKind::Order), LookUpConsistency::Strong) => true,
     };
     // A list that is too long stays too long, so a look-up by id has to be enough in that case.
     let by_id = responses.iter().any(|(look_up, part)| {
-        !matches!(look_up.matched, None | Some(Id::ProviderRef))
-            && part.rest < Completeness::TooLong(0)
+        !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
+            && part.rest < LookUpCompleteness::TooLong(0)
     });
-    let is_paid = |hit: &Observed| hit.class.moved_money() && is_own(hit, query);
+    let is_paid =
+        |hit: &Observed| hit.class.has_ever_moved_money() && belongs_to_payment(hit, query);
     let by_id = by_id || observed.iter().any(is_paid);
     // A reason that several look-ups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
     let mut longest = None;
     for (look_up, part) in responses.iter().filter(|(look_up, _)| needed(look_up)) {
         let why = match &part.rest {
-            Completeness::NoResponse { why, retry_after_s } => {
+            LookUpCompleteness::NoResponse { why, retry_after_s } => {
                 longest = longest.max(*retry_after_s);
                 why.clone()
             }
-            Completeness::TooLong(pages) if !by_id => {
+            LookUpCompleteness::TooLong(pages) if !by_id => {
                 format!("the list was cut off after {pages} pages")
             }
-            Completeness::TooLong(_)
-            | Completeness::Complete
-            | Completeness::Unpaged
-            | Completeness::FilterIgnored
-            | Completeness::NotAsked(_)
-            | Completeness::Unsupported(_) => {
+            LookUpCompleteness::TooLong(_)
+            | LookUpCompleteness::Complete
+            | LookUpCompleteness::Unpaged
+            | LookUpCompleteness::FilterIgnored
+            | LookUpCompleteness::NotAsked(_)
+            | LookUpCompleteness::Unsupported(_) => {
                 continue;
             }
         };
@@ -253,55 +273,59 @@ fn failed(
     (!message.is_empty()).then(|| (message.join("; "), longest))
 }
 
-/// Absence is certain only if a consistent look-up by key, by our reference or by time was read to
-/// its end. An unknown provider id says nothing about other charges, and an order covers more than
-/// this record.
-fn absence(responses: &[Part<'_>]) -> Absence {
+/// Returns how certain it is that no charge exists. It is certain only if a consistent look-up by key, by our reference
+/// or by time was read to its end. An unknown provider id says nothing about other charges, and an order covers more
+/// than this payment.
+fn certainty_that_no_charge_exists(responses: &[LookUpWithResponse<'_>]) -> Absence {
     let foreign = responses
         .iter()
-        .any(|(_, part)| part.rest == Completeness::FilterIgnored);
-    if is_complete(responses) && !foreign {
+        .any(|(_, part)| part.rest == LookUpCompleteness::FilterIgnored);
+    if are_all_charges_known(responses) && !foreign {
         Absence::Consistent
     } else {
         Absence::MayHaveMissed
     }
 }
 
-fn describe_result(look_up: &LookUp, part: &LookUpResponse) -> String {
+fn describe_look_up_result(look_up: &LookUp, part: &LookUpResponse) -> String {
     let name = &look_up.name;
     match &part.rest {
-        Completeness::NotAsked(NotAsked::Absent(id)) => {
+        LookUpCompleteness::NotAsked(LookUpSkipReason::Absent(id)) => {
             format!("{name}: not asked, because no {} is stored", id.as_str())
         }
-        Completeness::NotAsked(NotAsked::Unfit(id)) => {
+        LookUpCompleteness::NotAsked(LookUpSkipReason::Unfit(id)) => {
             format!(
                 "{name}: not asked, because the {} contains characters that this request \
                  cannot carry",
                 id.as_str()
             )
         }
-        Completeness::NotAsked(NotAsked::NoLink) => {
+        LookUpCompleteness::NotAsked(LookUpSkipReason::NoLink) => {
             format!("{name}: not asked, because no metadata field holds that id")
         }
-        Completeness::NotAsked(NotAsked::NoTime) => {
+        LookUpCompleteness::NotAsked(LookUpSkipReason::NoTime) => {
             format!("{name}: not asked, because the time of the charge request is not known")
         }
-        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why) => {
+        LookUpCompleteness::NoResponse { why, .. } | LookUpCompleteness::Unsupported(why) => {
             format!("{name}: {why}")
         }
-        Completeness::FilterIgnored => {
+        LookUpCompleteness::FilterIgnored => {
             format!(
                 "{name}: the provider returned unrelated charges, so its filter cannot be trusted"
             )
         }
-        Completeness::TooLong(pages) => {
+        LookUpCompleteness::TooLong(pages) => {
             format!("{name}: none on the first {pages} pages, and the list has more")
         }
-        Completeness::Unpaged => format!("{name}: none, but the list may be incomplete"),
-        Completeness::Complete if !part.hits.is_empty() => format!("{name}: none for this payment"),
-        Completeness::Complete => match look_up.consistency {
-            Consistency::Strong => format!("{name}: none"),
-            Consistency::Search => format!("{name}: none yet (the search index may lag behind)"),
+        LookUpCompleteness::Unpaged => format!("{name}: none, but the list may be incomplete"),
+        LookUpCompleteness::Complete if !part.hits.is_empty() => {
+            format!("{name}: none for this payment")
+        }
+        LookUpCompleteness::Complete => match look_up.consistency {
+            LookUpConsistency::Strong => format!("{name}: none"),
+            LookUpConsistency::Search => {
+                format!("{name}: none yet (the search index may lag behind)")
+            }
         },
     }
 }

@@ -1,16 +1,16 @@
 //! Conditions on the fields of a response, as an adapter writes them in `when`.
 
 use super::clock;
-use super::json::{Json, Pointer};
-use super::read::instant;
+use super::json::{Json, JsonPointer};
+use super::read::parse_json_time;
 
-/// Holds if every pointer has one of its listed values.
+/// A condition on a JSON response. It holds if the field at every pointer has one of the values listed for it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Condition(pub Vec<(Pointer, Vec<ExpectedValue>)>);
+pub struct JsonFieldCondition(pub Vec<(JsonPointer, Vec<ExpectedValue>)>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExpectedValue {
-    /// Anything but null.
+    /// Matches any value but null.
     Any,
     /// A number above zero, which may be written as a string.
     Positive,
@@ -22,10 +22,10 @@ pub enum ExpectedValue {
     Value(Json),
 }
 
-impl Condition {
+impl JsonFieldCondition {
     pub fn holds(&self, json: &Json) -> bool {
         self.0.iter().all(|(at, listed)| {
-            let mut values = json.all(at).into_iter();
+            let mut values = json.all_values_at(at).into_iter();
             values.any(|found| listed.iter().any(|wanted| wanted.matches(found)))
         })
     }
@@ -35,12 +35,14 @@ impl ExpectedValue {
     fn matches(&self, found: &Json) -> bool {
         match self {
             Self::Any => true,
-            Self::Positive => found.scalar().is_some_and(|text| {
+            Self::Positive => found.scalar_text().is_some_and(|text| {
                 text.bytes().all(|b| b.is_ascii_digit() || b == b'.')
                     && text.bytes().any(|b| matches!(b, b'1'..=b'9'))
             }),
-            Self::Past => instant(found, None).is_some_and(|at| at < clock::now()),
-            Self::Prefix(prefix) => found.scalar().is_some_and(|text| text.starts_with(prefix)),
+            Self::Past => parse_json_time(found, None).is_some_and(|at| at < clock::now()),
+            Self::Prefix(prefix) => found
+                .scalar_text()
+                .is_some_and(|text| text.starts_with(prefix)),
             Self::Value(value) => value == found,
         }
     }

@@ -7,21 +7,22 @@ use secrecy::{ExposeSecret as _, SecretString};
 
 use payments::ids::ProviderName;
 
-use super::auth::{Auth, Scheme};
-use super::http::OpenError;
+use super::auth::{Auth, ProviderAuthScheme};
+use super::http::ProviderSetupError;
 
 /// A run of this many hexadecimal digits is taken for a signature. HMAC-SHA256 has 64.
-const SIGNATURE_DIGITS: usize = 64;
+const MIN_SIGNATURE_HEX_DIGITS: usize = 64;
 
-/// A shorter part of the second credential, such as an app id, is not hidden: it would match by chance.
-const SHORTEST_HIDDEN: usize = 8;
+/// The minimum length at which a part of the second credential is redacted. A shorter part, such as an app id, would
+/// match other text by chance.
+const MIN_CREDENTIAL_LENGTH_TO_REDACT: usize = 8;
 
-pub const HIDDEN: &str = "<secret>";
+pub const REDACTION_PLACEHOLDER: &str = "<secret>";
 
-/// The values of a provider's variables. The default is for a provider that needs none.
+/// A provider's credentials, as read from its environment variables. The default is for a provider that needs none.
 #[derive(Default)]
 pub struct Credentials {
-    pub scheme: Scheme,
+    pub scheme: ProviderAuthScheme,
     secret: SecretString,
     user: SecretString,
     /// The headers that authenticate each request. Logins and signed queries have none.
@@ -30,39 +31,47 @@ pub struct Credentials {
 
 impl Credentials {
     /// Reads and validates the credentials. `variable` reads the environment.
-    pub fn read(
+    pub fn read_from_environment(
         name: &ProviderName,
         auth: &Auth,
         variable: &dyn Fn(&str) -> Option<String>,
-    ) -> Result<Self, OpenError> {
+    ) -> Result<Self, ProviderSetupError> {
         let secret = read_secret(name, auth, variable)?;
-        let user = read_user(name, auth, variable)?;
+        let user = read_second_credential(name, auth, variable)?;
         let mut credentials = Self::new(auth.scheme, user, secret);
         let header = |text: &str| {
-            HeaderName::from_bytes(text.as_bytes()).map_err(|_| OpenError::BadHeader(name.clone()))
+            HeaderName::from_bytes(text.as_bytes())
+                .map_err(|_| ProviderSetupError::BadHeader(name.clone()))
         };
         let mut headers = Vec::new();
         match auth.scheme {
-            Scheme::Header => {
+            ProviderAuthScheme::Header => {
                 let value = format!("{}{}", auth.prefix, credentials.secret());
                 headers.push((header(&auth.header)?, value));
                 if let Some(user_header) = &auth.user_header {
-                    headers.push((header(user_header)?, credentials.user().to_owned()));
+                    headers.push((
+                        header(user_header)?,
+                        credentials.second_credential().to_owned(),
+                    ));
                 }
             }
-            Scheme::Basic => {
-                headers.push((AUTHORIZATION, format!("Basic {}", credentials.basic())));
+            ProviderAuthScheme::Basic => {
+                headers.push((
+                    AUTHORIZATION,
+                    format!("Basic {}", credentials.encode_basic_auth()),
+                ));
             }
-            Scheme::Login(_) | Scheme::Signed(_) => {}
+            ProviderAuthScheme::Login(_) | ProviderAuthScheme::Signed(_) => {}
         }
         for (header, value) in headers {
-            let value = sensitive(&value).ok_or_else(|| unusable(name, auth))?;
+            let value =
+                sensitive_header_value(&value).ok_or_else(|| unusable_secret_error(name, auth))?;
             credentials.headers.insert(header, value);
         }
         Ok(credentials)
     }
 
-    pub fn new(scheme: Scheme, user: String, secret: String) -> Self {
+    pub fn new(scheme: ProviderAuthScheme, user: String, secret: String) -> Self {
         Self {
             scheme,
             secret: secret.into(),
@@ -75,8 +84,8 @@ impl Credentials {
         self.secret.expose_secret()
     }
 
-    /// The second credential; empty if there is none.
-    pub fn user(&self) -> &str {
+    /// Returns the second credential, such as a client id, or an empty string if there is none.
+    pub fn second_credential(&self) -> &str {
         self.user.expose_secret()
     }
 
@@ -85,46 +94,49 @@ impl Credentials {
     }
 
     /// The credentials as HTTP Basic encodes them.
-    pub fn basic(&self) -> String {
-        STANDARD.encode(match self.user() {
+    pub fn encode_basic_auth(&self) -> String {
+        STANDARD.encode(match self.second_credential() {
             "" => format!("{}:", self.secret()),
             user => format!("{user}:{}", self.secret()),
         })
     }
 
     /// Removes the credentials, and anything that looks like a signature, from a provider's message.
-    pub fn hide(&self, text: &str) -> String {
+    pub fn redact_secrets(&self, text: &str) -> String {
         if self.secret().is_empty() {
             return text.to_owned();
         }
-        let basic = self.basic();
-        let users = self.user().split(':');
-        let users = users.filter(|part| part.len() >= SHORTEST_HIDDEN);
+        let basic = self.encode_basic_auth();
+        let users = self.second_credential().split(':');
+        let users = users.filter(|part| part.len() >= MIN_CREDENTIAL_LENGTH_TO_REDACT);
         // A variable may hold the scheme's word too, as in "Bearer abc".
         let secret = self.secret().split_whitespace().last();
         let all = [basic.trim_end_matches('=')].into_iter();
-        let text = (all.chain(secret).chain(users))
-            .fold(text.to_owned(), |text, one| text.replace(one, HIDDEN));
+        let text = (all.chain(secret).chain(users)).fold(text.to_owned(), |text, one| {
+            text.replace(one, REDACTION_PLACEHOLDER)
+        });
         let runs = text.split(|c: char| !c.is_ascii_hexdigit());
-        runs.filter(|run| run.len() >= SIGNATURE_DIGITS)
-            .fold(text.clone(), |text, run| text.replace(run, HIDDEN))
+        runs.filter(|run| run.len() >= MIN_SIGNATURE_HEX_DIGITS)
+            .fold(text.clone(), |text, run| {
+                text.replace(run, REDACTION_PLACEHOLDER)
+            })
     }
 }
 
 /// Returns a header value that is left out of debug output, or `None` if the text cannot be sent.
-pub fn sensitive(text: &str) -> Option<HeaderValue> {
+pub fn sensitive_header_value(text: &str) -> Option<HeaderValue> {
     let mut value = HeaderValue::from_str(text).ok()?;
     value.set_sensitive(true);
     Some(value)
 }
 
-fn trimmed(name: &str, variable: &dyn Fn(&str) -> Option<String>) -> Option<String> {
+fn read_trimmed_variable(name: &str, variable: &dyn Fn(&str) -> Option<String>) -> Option<String> {
     let value = SecretString::from(variable(name)?);
     Some(value.expose_secret().trim().to_owned()).filter(|value| !value.is_empty())
 }
 
-fn unusable(name: &ProviderName, auth: &Auth) -> OpenError {
-    OpenError::SecretUnusable {
+fn unusable_secret_error(name: &ProviderName, auth: &Auth) -> ProviderSetupError {
+    ProviderSetupError::SecretUnusable {
         name: name.clone(),
         variable: auth.variable.clone(),
     }
@@ -134,40 +146,44 @@ fn read_secret(
     name: &ProviderName,
     auth: &Auth,
     variable: &dyn Fn(&str) -> Option<String>,
-) -> Result<String, OpenError> {
-    let secret = trimmed(&auth.variable, variable).ok_or_else(|| OpenError::SecretMissing {
-        name: name.clone(),
-        variable: auth.variable.clone(),
+) -> Result<String, ProviderSetupError> {
+    let secret = read_trimmed_variable(&auth.variable, variable).ok_or_else(|| {
+        ProviderSetupError::SecretMissing {
+            name: name.clone(),
+            variable: auth.variable.clone(),
+        }
     })?;
     if let Some(prefix) = auth.refused.iter().find(|one| secret.starts_with(*one)) {
-        return Err(OpenError::SecretTooStrong {
+        return Err(ProviderSetupError::SecretTooStrong {
             name: name.clone(),
             variable: auth.variable.clone(),
             prefix: prefix.clone(),
         });
     }
-    sensitive(&secret).ok_or_else(|| unusable(name, auth))?;
+    sensitive_header_value(&secret).ok_or_else(|| unusable_secret_error(name, auth))?;
     Ok(secret)
 }
 
-fn read_user(
+fn read_second_credential(
     name: &ProviderName,
     auth: &Auth,
     variable: &dyn Fn(&str) -> Option<String>,
-) -> Result<String, OpenError> {
+) -> Result<String, ProviderSetupError> {
     let Some(user_variable) = &auth.user_variable else {
         return Ok(String::new());
     };
     let (expected, fits): (_, &dyn Fn(&str) -> bool) = match &auth.scheme {
-        Scheme::Signed(query) => (query.user_form(), &|user| query.accepts_user(user)),
-        Scheme::Header | Scheme::Basic | Scheme::Login(_) => {
+        ProviderAuthScheme::Signed(query) => (query.describe_second_credential(), &|user| {
+            query.is_valid_second_credential(user)
+        }),
+        ProviderAuthScheme::Header | ProviderAuthScheme::Basic | ProviderAuthScheme::Login(_) => {
             ("the client id or key id, without the secret", &|user| {
-                !user.contains(':') && sensitive(user).is_some()
+                !user.contains(':') && sensitive_header_value(user).is_some()
             })
         }
     };
-    let user = trimmed(user_variable, variable).filter(|user| fits(user));
-    user.ok_or_else(|| OpenError::UserUnusable {
+    let user = read_trimmed_variable(user_variable, variable).filter(|user| fits(user));
+    user.ok_or_else(|| ProviderSetupError::UserUnusable {
         name: name.clone(),
         variable: user_variable.clone(),
         expected,

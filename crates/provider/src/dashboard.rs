@@ -3,59 +3,59 @@
 use payments::evidence::Mode;
 use payments::ids::ProviderRef;
 
-use super::json::{Json, Pointer};
-use super::template::encoded;
+use super::json::{Json, JsonPointer};
+use super::template::percent_encoded;
 
-/// The addresses for one kind of object.
+/// The URL templates for one kind of object in the provider's dashboard.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Dashboard {
-    pub live: Address,
+pub struct DashboardUrls {
+    pub live: DashboardUrlTemplate,
     /// The address of a test charge, where it differs.
-    pub test: Option<Address>,
+    pub test: Option<DashboardUrlTemplate>,
 }
 
-/// An address with one placeholder, which comes after the host.
+/// A dashboard URL with one placeholder for an id, which comes after the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Address {
+pub struct DashboardUrlTemplate {
     before: String,
     /// The field with the id, or `None` for the charge's main id.
-    field: Option<Pointer>,
+    field: Option<JsonPointer>,
     after: String,
 }
 
-impl Dashboard {
+impl DashboardUrls {
     /// Returns the address of a charge, unless it lacks the id that the address needs.
-    pub fn link(&self, id: &ProviderRef, json: &Json, mode: Option<Mode>) -> Option<String> {
+    pub fn charge_url(&self, id: &ProviderRef, json: &Json, mode: Option<Mode>) -> Option<String> {
         let test = self.test.as_ref().filter(|_| mode == Some(Mode::Test));
         let address = test.unwrap_or(&self.live);
         let id = match &address.field {
-            Some(field) => json.at(field)?.scalar()?,
+            Some(field) => json.value_at(field)?.scalar_text()?,
             None => id.as_str(),
         };
         Some(format!(
             "{}{}{}",
             address.before,
-            encoded(id),
+            percent_encoded(id),
             address.after
         ))
     }
 }
 
-impl Address {
+impl DashboardUrlTemplate {
     pub fn parse(text: &str) -> Result<Self, String> {
-        const EXPECTED: &str = "expected an HTTPS address with {provider_ref} or a {/pointer} \
+        const INVALID_TEMPLATE_MESSAGE: &str = "expected an HTTPS address with {provider_ref} or a {/pointer} \
             after its host, such as \"https://dashboard.example/payments/{provider_ref}\"";
-        let (before, rest) = text.split_once('{').ok_or(EXPECTED)?;
-        let (placeholder, after) = rest.split_once('}').ok_or(EXPECTED)?;
+        let (before, rest) = text.split_once('{').ok_or(INVALID_TEMPLATE_MESSAGE)?;
+        let (placeholder, after) = rest.split_once('}').ok_or(INVALID_TEMPLATE_MESSAGE)?;
         let host = before.strip_prefix("https://");
         let has_host = host.is_some_and(|host| host.find('/').is_some_and(|end| end > 0));
         if !has_host || after.contains('{') || !text.bytes().all(|b| b.is_ascii_graphic()) {
-            return Err(EXPECTED.to_owned());
+            return Err(INVALID_TEMPLATE_MESSAGE.to_owned());
         }
         let field = match placeholder {
             "provider_ref" => None,
-            pointer if pointer.starts_with('/') => Some(Pointer::parse(pointer)?),
-            _ => return Err(EXPECTED.to_owned()),
+            pointer if pointer.starts_with('/') => Some(JsonPointer::parse(pointer)?),
+            _ => return Err(INVALID_TEMPLATE_MESSAGE.to_owned()),
         };
         Ok(Self {
             before: before.to_owned(),

@@ -1,64 +1,64 @@
 //! Finds the event that announced a charge, so that a person can send it to the application again.
 
-use payments::application::{ChargeEvent, EventId};
+use payments::application::{ResendableWebhookEvent, WebhookEventIdLookup};
 use payments::evidence::Observed;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::Window;
 use payments::time::Seconds;
 
-use super::answer::understand;
+use super::answer::classify_response;
 use super::clock;
 use super::http::HttpProvider;
-use super::json::{Json, Pointer};
-use super::template::{Template, encoded};
+use super::json::{Json, JsonPointer};
+use super::template::{RequestPathTemplate, percent_encoded};
 
-/// An event is normally created within this time of its charge.
-const NEAR: Seconds = Seconds(60);
+/// The provider normally creates a charge's event within this time of the charge.
+const TYPICAL_EVENT_DELAY: Seconds = Seconds(60);
 
 /// The most pages that are read of each period.
-const PAGES: usize = 3;
+const MAX_PAGES_PER_PERIOD: usize = 3;
 
-/// `[events]` of an adapter.
+/// The `[events]` section of an adapter, which says how to list and read the provider's events.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Events {
+pub struct EventListSettings {
     /// Lists the events of a period.
-    pub path: Template,
+    pub path: RequestPathTemplate,
     /// The query parameter that is repeated for each wanted type.
     pub type_parameter: String,
     /// The query parameter that takes the id of a page's last event.
     pub page_parameter: String,
-    pub items: Pointer,
-    pub more: Pointer,
-    pub id: Pointer,
-    pub kind: Pointer,
+    pub items: JsonPointer,
+    pub more: JsonPointer,
+    pub id: JsonPointer,
+    pub kind: JsonPointer,
     /// The fields in which an event names its charge, by any of the charge's ids.
-    pub charge: Vec<Pointer>,
-    /// The number of deliveries that have not succeeded.
-    pub undelivered: Option<Pointer>,
+    pub charge: Vec<JsonPointer>,
+    /// The field with the number of an event's deliveries that have not succeeded.
+    pub undelivered: Option<JsonPointer>,
     /// The types that announce a paid charge, the most specific first.
-    pub paid: Vec<PaidType>,
-    /// A sentence on how an event is sent again.
+    pub paid: Vec<PaidEventType>,
+    /// A sentence that explains how to have the provider send an event again.
     pub resend: Option<String>,
 }
 
-/// A type of event, which exists for the charges that have an id with this prefix.
+/// An event type that announces a paid charge. It applies to charges that have an id with the given prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PaidType {
+pub struct PaidEventType {
     pub kind: String,
     pub id_prefix: String,
 }
 
-/// One event of the charge.
-struct Listed {
+/// An event that the provider lists for a charge.
+struct ListedEvent {
     id: String,
     kind: String,
     is_undelivered: bool,
 }
 
-impl Events {
+impl EventListSettings {
     /// The types that may announce this charge, the likeliest first.
-    fn types_for(&self, charge: &Observed) -> Vec<&str> {
-        let has_id = |paid: &&PaidType| {
+    fn event_types_for_charge(&self, charge: &Observed) -> Vec<&str> {
+        let has_id = |paid: &&PaidEventType| {
             let mut ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
             ids.any(|id| id.as_str().starts_with(&paid.id_prefix))
         };
@@ -67,13 +67,16 @@ impl Events {
         all.map(|paid| paid.kind.as_str()).collect()
     }
 
-    fn read(&self, event: &Json, charge: &Observed) -> Option<Listed> {
-        let mut names = self.charge.iter().filter_map(|at| text(event, at));
-        names.find(|name| charge.is(&ProviderRef::new(*name)))?;
-        let undelivered = self.undelivered.as_ref().and_then(|at| event.at(at));
-        Some(Listed {
-            id: text(event, &self.id)?.to_owned(),
-            kind: text(event, &self.kind)?.to_owned(),
+    fn parse_event_of_charge(&self, event: &Json, charge: &Observed) -> Option<ListedEvent> {
+        let mut names = self
+            .charge
+            .iter()
+            .filter_map(|at| json_string_at(event, at));
+        names.find(|name| charge.is_known_by_id(&ProviderRef::new(*name)))?;
+        let undelivered = self.undelivered.as_ref().and_then(|at| event.value_at(at));
+        Some(ListedEvent {
+            id: json_string_at(event, &self.id)?.to_owned(),
+            kind: json_string_at(event, &self.kind)?.to_owned(),
             is_undelivered: matches!(undelivered, Some(Json::Number(count)) if count != "0"),
         })
     }
@@ -82,27 +85,27 @@ impl Events {
 impl HttpProvider {
     /// Returns the event to send again for a paid charge: one of type `wanted`, or else the likeliest. An event that could not
     /// be found is named by its type. `None`: the adapter declares no events.
-    pub async fn event_of(
+    pub async fn find_event_to_resend(
         &self,
         charge: &Observed,
         wanted: Option<&str>,
         account: Option<&ProviderAccount>,
-    ) -> Option<ChargeEvent> {
+    ) -> Option<ResendableWebhookEvent> {
         let events = self.declared.events.as_ref()?;
-        let types = wanted.map_or_else(|| events.types_for(charge), |kind| vec![kind]);
+        let types = wanted.map_or_else(|| events.event_types_for_charge(charge), |kind| vec![kind]);
         let likeliest = (*types.first()?).to_owned();
-        let search = Search {
+        let search = EventSearch {
             provider: self,
             events,
             charge,
             types,
             account,
         };
-        let (kind, id) = match search.run().await {
-            Ok(found) => (found.kind, EventId::Found(found.id)),
+        let (kind, id) = match search.find_best_charge_event().await {
+            Ok(found) => (found.kind, WebhookEventIdLookup::Found(found.id)),
             Err(missing) => (likeliest, missing),
         };
-        Some(ChargeEvent {
+        Some(ResendableWebhookEvent {
             kind,
             id,
             how: events.resend.clone(),
@@ -110,25 +113,32 @@ impl HttpProvider {
     }
 }
 
-struct Search<'a> {
+struct EventSearch<'a> {
     provider: &'a HttpProvider,
-    events: &'a Events,
+    events: &'a EventListSettings,
     charge: &'a Observed,
     types: Vec<&'a str>,
     account: Option<&'a ProviderAccount>,
 }
 
-impl Search<'_> {
-    /// Reads the minutes around the charge, and then the time since, because a bank debit succeeds days later.
-    async fn run(&self) -> Result<Listed, EventId> {
+impl EventSearch<'_> {
+    /// Searches the provider's events in the minutes around the charge, and then in the time since, because a bank
+    /// debit succeeds days later.
+    async fn find_best_charge_event(&self) -> Result<ListedEvent, WebhookEventIdLookup> {
         let at = self.charge.details.paid_at.or(self.charge.created_at);
-        let at = at.ok_or(EventId::NotKnown)?;
+        let at = at.ok_or(WebhookEventIdLookup::NotKnown)?;
         let periods = [
-            (NEAR.before(at), NEAR.after(at)),
-            (NEAR.after(at), NEAR.after(clock::now())),
+            (
+                TYPICAL_EVENT_DELAY.before(at),
+                TYPICAL_EVENT_DELAY.after(at),
+            ),
+            (
+                TYPICAL_EVENT_DELAY.after(at),
+                TYPICAL_EVENT_DELAY.after(clock::now()),
+            ),
         ];
         for (from, to) in periods.into_iter().filter(|(from, to)| from < to) {
-            let listed = self.list(Window { from, to }).await?;
+            let listed = self.list_charge_events(Window { from, to }).await?;
             // The event whose delivery failed is the one that the application listens to.
             let ranked = listed.into_iter().filter_map(|event| {
                 let place = self.types.iter().position(|kind| *kind == event.kind)?;
@@ -138,58 +148,66 @@ impl Search<'_> {
                 return Ok(best);
             }
         }
-        Err(EventId::NotListed)
+        Err(WebhookEventIdLookup::NotListed)
     }
 
-    async fn list(&self, period: Window) -> Result<Vec<Listed>, EventId> {
+    async fn list_charge_events(
+        &self,
+        period: Window,
+    ) -> Result<Vec<ListedEvent>, WebhookEventIdLookup> {
         let events = self.events;
-        let mut target = events.path.at(period).map_err(|_| EventId::NotKnown)?;
+        let mut target = events
+            .path
+            .fill_for_period(period)
+            .map_err(|_| WebhookEventIdLookup::NotKnown)?;
         for kind in &self.types {
-            target = with_parameter(&target, &events.type_parameter, kind);
+            target = append_query_parameter(&target, &events.type_parameter, kind);
         }
         let mut listed = Vec::new();
-        let mut page = self.page(&target).await?;
+        let mut page = self.fetch_page(&target).await?;
         for pages_read in 1.. {
-            let Some(Json::List(items)) = page.at(&events.items) else {
-                return Err(EventId::NotKnown);
+            let Some(Json::List(items)) = page.value_at(&events.items) else {
+                return Err(WebhookEventIdLookup::NotKnown);
             };
             listed.extend(
                 items
                     .iter()
-                    .filter_map(|item| events.read(item, self.charge)),
+                    .filter_map(|item| events.parse_event_of_charge(item, self.charge)),
             );
-            let has_more = page.at(&events.more) == Some(&Json::Truth(true));
-            let last = items.last().and_then(|item| text(item, &events.id));
-            let Some(last) = last.filter(|_| has_more && pages_read < PAGES) else {
+            let has_more = page.value_at(&events.more) == Some(&Json::Truth(true));
+            let last = items
+                .last()
+                .and_then(|item| json_string_at(item, &events.id));
+            let Some(last) = last.filter(|_| has_more && pages_read < MAX_PAGES_PER_PERIOD) else {
                 break;
             };
-            let next = with_parameter(&target, &events.page_parameter, last);
-            page = self.page(&next).await?;
+            let next = append_query_parameter(&target, &events.page_parameter, last);
+            page = self.fetch_page(&next).await?;
         }
         Ok(listed)
     }
 
-    async fn page(&self, target: &str) -> Result<Json, EventId> {
+    async fn fetch_page(&self, target: &str) -> Result<Json, WebhookEventIdLookup> {
         let client = &self.provider.client;
         let header = self.provider.declared.account_header.as_ref();
         let account = header.zip(self.account.map(ProviderAccount::as_str));
         let reply = client.get(target, account, None).await;
-        let reply = reply.map_err(|_| EventId::NotKnown)?;
+        let reply = reply.map_err(|_| WebhookEventIdLookup::NotKnown)?;
         if reply.status == 403 {
-            return Err(EventId::Forbidden);
+            return Err(WebhookEventIdLookup::Forbidden);
         }
-        let body = understand(&reply, &[], &self.provider.declared, client);
-        body.ok().flatten().ok_or(EventId::NotKnown)
+        let body = classify_response(&reply, &[], &self.provider.declared, client);
+        body.ok().flatten().ok_or(WebhookEventIdLookup::NotKnown)
     }
 }
 
-fn with_parameter(target: &str, name: &str, value: &str) -> String {
+fn append_query_parameter(target: &str, name: &str, value: &str) -> String {
     let separator = if target.contains('?') { '&' } else { '?' };
-    format!("{target}{separator}{name}={}", encoded(value))
+    format!("{target}{separator}{name}={}", percent_encoded(value))
 }
 
-fn text<'j>(json: &'j Json, at: &Pointer) -> Option<&'j str> {
-    if let Json::Text(text) = json.at(at)? {
+fn json_string_at<'j>(json: &'j Json, at: &JsonPointer) -> Option<&'j str> {
+    if let Json::Text(text) = json.value_at(at)? {
         Some(text)
     } else {
         None

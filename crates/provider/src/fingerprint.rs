@@ -5,53 +5,67 @@ use std::collections::BTreeMap;
 use reqwest::header::HeaderValue;
 use sha2::{Digest as _, Sha256};
 
-use payments::live::{KeyFormat, key_text};
-use payments::text::hex;
+use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::text::encode_hex;
 
 use super::adapter::Adapter;
 
-/// A hash of the address, the headers, the declared links and the credentials, in each format.
-pub struct Fingerprint {
+/// Identifies a provider account by a hash of its address, headers, declared links and credentials, in each storage key
+/// format.
+pub struct ProviderAccountFingerprint {
     v1: String,
     v2: String,
 }
 
-impl Fingerprint {
+impl ProviderAccountFingerprint {
     pub fn new(address: &str, adapter: &Adapter, credentials: &str) -> Self {
         Self {
-            v1: hex(&Sha256::digest(text_v1(address, adapter, credentials))),
-            v2: hex(&Sha256::digest(text_v2(address, adapter, credentials))),
+            v1: encode_hex(&Sha256::digest(account_fingerprint_input_v1(
+                address,
+                adapter,
+                credentials,
+            ))),
+            v2: encode_hex(&Sha256::digest(account_fingerprint_input_v2(
+                address,
+                adapter,
+                credentials,
+            ))),
         }
     }
 
-    pub fn in_format(&self, format: KeyFormat) -> &str {
+    pub fn hash_in_format(&self, format: ReconciliationStateKeyFormat) -> &str {
         match format {
-            KeyFormat::V1 => &self.v1,
-            KeyFormat::V2 => &self.v2,
+            ReconciliationStateKeyFormat::V1 => &self.v1,
+            ReconciliationStateKeyFormat::V2 => &self.v2,
         }
     }
 }
 
-fn text_v2(address: &str, adapter: &Adapter, credentials: &str) -> String {
+fn account_fingerprint_input_v2(address: &str, adapter: &Adapter, credentials: &str) -> String {
     let headers = adapter.headers.iter().map(|(name, value)| {
         let value = String::from_utf8_lossy(value.as_bytes());
         (name.to_string(), value.into_owned())
     });
     let links = adapter.links.iter();
     let links = links.map(|(column, field)| (column.to_string(), field.to_owned()));
-    key_text([address, &by_name(headers), &by_name(links), credentials])
+    join_length_prefixed([
+        address,
+        &encode_sorted_pairs(headers),
+        &encode_sorted_pairs(links),
+        credentials,
+    ])
 }
 
-fn by_name(pairs: impl Iterator<Item = (String, String)>) -> String {
+fn encode_sorted_pairs(pairs: impl Iterator<Item = (String, String)>) -> String {
     let sorted: BTreeMap<String, String> = pairs.collect();
-    key_text(sorted.iter().flat_map(|(name, value)| [name, value]))
+    join_length_prefixed(sorted.iter().flat_map(|(name, value)| [name, value]))
 }
 
-fn text_v1(address: &str, adapter: &Adapter, credentials: &str) -> String {
+fn account_fingerprint_input_v1(address: &str, adapter: &Adapter, credentials: &str) -> String {
     let headers: Vec<String> = adapter
         .headers
         .iter()
-        .map(|(name, value)| format!("\"{name}\": \"{}\"", escape_v1(value)))
+        .map(|(name, value)| format!("\"{name}\": \"{}\"", escape_header_value_v1(value)))
         .collect();
     let links: Vec<String> = adapter
         .links
@@ -62,7 +76,7 @@ fn text_v1(address: &str, adapter: &Adapter, credentials: &str) -> String {
     format!("{address}\n{{{headers}}}\n{{ {links} }}\n{credentials}")
 }
 
-fn escape_v1(value: &HeaderValue) -> String {
+fn escape_header_value_v1(value: &HeaderValue) -> String {
     let escape = |byte: &u8| match byte {
         b'"' => "\\\"".to_owned(),
         b'\t' | b' '..=b'~' => char::from(*byte).to_string(),

@@ -10,61 +10,61 @@ use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
 use reqwest::{Client, RequestBuilder, Url};
 use sha2::{Sha256, Sha512};
 
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::Instant;
 
-use super::credentials::{Credentials, sensitive};
+use super::credentials::{Credentials, sensitive_header_value};
 
-const JSON: &str = "application/json";
-const FORM: &str = "application/x-www-form-urlencoded";
+const JSON_CONTENT_TYPE: &str = "application/json";
+const FORM_CONTENT_TYPE: &str = "application/x-www-form-urlencoded";
 
 /// A request that exchanges the credentials for a bearer token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Login {
+pub enum TokenLoginKind {
     PayPal,
     Airwallex,
 }
 
 /// A signed request for the status of one payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StatusQuery {
+pub enum SignedStatusQuery {
     VnPay,
     MoMo,
     ZaloPay,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub enum FixedRequest<'q> {
-    Login(Login),
-    Status(StatusQuery, &'q StatusInputs),
+pub enum HardCodedPostRequest<'q> {
+    Login(TokenLoginKind),
+    Status(SignedStatusQuery, &'q StatusQueryInputs),
 }
 
 /// The inputs of a status query.
 #[derive(Debug, Clone)]
-pub struct StatusInputs {
+pub struct StatusQueryInputs {
     /// Our payment id, as it was sent to the provider.
-    pub reference: PlainId,
+    pub reference: InjectionSafeId,
     /// The time at which the payment was created.
     pub created_at: Instant,
     pub now: Instant,
-    pub nonce: PlainId,
+    pub nonce: InjectionSafeId,
 }
 
 /// An id of letters, digits, `_`, `.` and `-`. It cannot end a JSON string or add a field to a signed text.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PlainId(String);
+pub struct InjectionSafeId(String);
 
-impl PlainId {
-    const LONGEST: usize = 100;
+impl InjectionSafeId {
+    const MAX_LENGTH: usize = 100;
 
     pub fn new(text: &str) -> Option<Self> {
         let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"_.-".contains(&b);
-        ((1..=Self::LONGEST).contains(&text.len()) && text.bytes().all(is_plain))
+        ((1..=Self::MAX_LENGTH).contains(&text.len()) && text.bytes().all(is_plain))
             .then(|| Self(text.to_owned()))
     }
 }
 
-impl Login {
+impl TokenLoginKind {
     pub fn path(self) -> &'static str {
         match self {
             Self::PayPal => "/v1/oauth2/token",
@@ -73,7 +73,7 @@ impl Login {
     }
 }
 
-impl StatusQuery {
+impl SignedStatusQuery {
     pub fn path(self) -> &'static str {
         match self {
             Self::VnPay => "/merchant_webapi/api/transaction",
@@ -83,7 +83,7 @@ impl StatusQuery {
     }
 
     /// Describes the second credential, for error messages.
-    pub fn user_form(self) -> &'static str {
+    pub fn describe_second_credential(self) -> &'static str {
         match self {
             Self::VnPay => "the terminal code (vnp_TmnCode)",
             Self::MoMo => "PARTNER_CODE:ACCESS_KEY, with the colon",
@@ -92,8 +92,8 @@ impl StatusQuery {
     }
 
     /// Whether the second credential has the expected format. An invalid one is never sent.
-    pub fn accepts_user(self, user: &str) -> bool {
-        let is_plain = |text| PlainId::new(text).is_some();
+    pub fn is_valid_second_credential(self, user: &str) -> bool {
+        let is_plain = |text| InjectionSafeId::new(text).is_some();
         match self {
             Self::VnPay => is_plain(user),
             Self::MoMo => user
@@ -104,7 +104,7 @@ impl StatusQuery {
     }
 }
 
-impl FixedRequest<'_> {
+impl HardCodedPostRequest<'_> {
     /// Builds the request below `base`. Returns `None` if a credential cannot be sent.
     pub fn build(self, client: &Client, base: &Url, keys: &Credentials) -> Option<RequestBuilder> {
         let path = match self {
@@ -115,32 +115,44 @@ impl FixedRequest<'_> {
         url.set_path(&format!("{}{path}", base.path().trim_end_matches('/')));
         let request = client.post(url);
         Some(match self {
-            Self::Login(Login::PayPal) => request
+            Self::Login(TokenLoginKind::PayPal) => request
                 .header(
                     AUTHORIZATION,
-                    sensitive(&format!("Basic {}", keys.basic()))?,
+                    sensitive_header_value(&format!("Basic {}", keys.encode_basic_auth()))?,
                 )
-                .header(CONTENT_TYPE, FORM)
+                .header(CONTENT_TYPE, FORM_CONTENT_TYPE)
                 .body("grant_type=client_credentials"),
-            Self::Login(Login::Airwallex) => request
-                .header("x-client-id", sensitive(keys.user())?)
-                .header("x-api-key", sensitive(keys.secret())?)
-                .header(CONTENT_TYPE, JSON)
+            Self::Login(TokenLoginKind::Airwallex) => request
+                .header(
+                    "x-client-id",
+                    sensitive_header_value(keys.second_credential())?,
+                )
+                .header("x-api-key", sensitive_header_value(keys.secret())?)
+                .header(CONTENT_TYPE, JSON_CONTENT_TYPE)
                 .header(CONTENT_LENGTH, "0")
                 .body(""),
-            Self::Status(query, _) if !query.accepts_user(keys.user()) => return None,
-            Self::Status(query, inputs) => request.header(CONTENT_TYPE, JSON).body(match query {
-                StatusQuery::VnPay => vnpay(keys, inputs)?,
-                StatusQuery::MoMo => momo(keys, inputs)?,
-                StatusQuery::ZaloPay => zalopay(keys, inputs)?,
-            }),
+            Self::Status(query, _)
+                if !query.is_valid_second_credential(keys.second_credential()) =>
+            {
+                return None;
+            }
+            Self::Status(query, inputs) => {
+                request
+                    .header(CONTENT_TYPE, JSON_CONTENT_TYPE)
+                    .body(match query {
+                        SignedStatusQuery::VnPay => vnpay_query_body(keys, inputs)?,
+                        SignedStatusQuery::MoMo => momo_query_body(keys, inputs)?,
+                        SignedStatusQuery::ZaloPay => zalopay_query_body(keys, inputs)?,
+                    })
+            }
         })
     }
 }
 
-/// VNPay takes refunds at the same path. The command `querydr` makes this a query, and is part of the signed text.
-fn vnpay(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
-    let (PlainId(reference), PlainId(nonce)) = (&inputs.reference, &inputs.nonce);
+/// Builds the body of VNPay's status query. VNPay takes refunds at the same path; the command `querydr` makes this a
+/// query, and is part of the signed text.
+fn vnpay_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<String> {
+    let (InjectionSafeId(reference), InjectionSafeId(nonce)) = (&inputs.reference, &inputs.nonce);
     let in_vietnam = |at: Instant| {
         let local = at.checked_add_signed(TimeDelta::hours(7))?;
         Some(local.format("%Y%m%d%H%M%S").to_string())
@@ -151,7 +163,7 @@ fn vnpay(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
         ("vnp_RequestId", nonce.as_str()),
         ("vnp_Version", "2.1.0"),
         ("vnp_Command", "querydr"),
-        ("vnp_TmnCode", keys.user()),
+        ("vnp_TmnCode", keys.second_credential()),
         ("vnp_TxnRef", reference),
         ("vnp_TransactionDate", &created),
         ("vnp_CreateDate", &now),
@@ -164,35 +176,36 @@ fn vnpay(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
     Some(format!(r#"{{{members},"vnp_SecureHash":"{hash}"}}"#))
 }
 
-/// Signs values as VNPay does in both directions.
+/// Signs values as VNPay does for both requests and responses.
 pub fn vnpay_signature(keys: &Credentials, values: &[&str]) -> Option<String> {
-    sign::<Hmac<Sha512>>(keys, &values.join("|"))
+    hex_hmac_signature::<Hmac<Sha512>>(keys, &values.join("|"))
 }
 
-fn momo(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
-    let (PlainId(reference), PlainId(nonce)) = (&inputs.reference, &inputs.nonce);
-    let (partner, access) = keys.user().split_once(':')?;
+fn momo_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<String> {
+    let (InjectionSafeId(reference), InjectionSafeId(nonce)) = (&inputs.reference, &inputs.nonce);
+    let (partner, access) = keys.second_credential().split_once(':')?;
     let signed =
         format!("accessKey={access}&orderId={reference}&partnerCode={partner}&requestId={nonce}");
-    let signature = sign::<Hmac<Sha256>>(keys, &signed)?;
+    let signature = hex_hmac_signature::<Hmac<Sha256>>(keys, &signed)?;
     Some(format!(
         r#"{{"partnerCode":"{partner}","requestId":"{nonce}","orderId":"{reference}","lang":"en","signature":"{signature}"}}"#
     ))
 }
 
-fn zalopay(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
-    let PlainId(reference) = &inputs.reference;
-    let app = keys.user();
-    let mac = sign::<Hmac<Sha256>>(keys, &format!("{app}|{reference}|{}", keys.secret()))?;
+fn zalopay_query_body(keys: &Credentials, inputs: &StatusQueryInputs) -> Option<String> {
+    let InjectionSafeId(reference) = &inputs.reference;
+    let app = keys.second_credential();
+    let mac =
+        hex_hmac_signature::<Hmac<Sha256>>(keys, &format!("{app}|{reference}|{}", keys.secret()))?;
     Some(format!(
         r#"{{"app_id":{app},"app_trans_id":"{reference}","mac":"{mac}"}}"#
     ))
 }
 
-fn sign<M: Mac + KeyInit>(keys: &Credentials, text: &str) -> Option<String> {
+fn hex_hmac_signature<M: Mac + KeyInit>(keys: &Credentials, text: &str) -> Option<String> {
     let mut mac = <M as KeyInit>::new_from_slice(keys.secret().as_bytes()).ok()?;
     mac.update(text.as_bytes());
-    Some(hex(&mac.finalize().into_bytes()))
+    Some(encode_hex(&mac.finalize().into_bytes()))
 }
 
 #[cfg(test)]

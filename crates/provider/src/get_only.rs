@@ -12,29 +12,29 @@ use std::time::Duration;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 
-use super::auth::Scheme;
+use super::auth::ProviderAuthScheme;
 use super::credentials::Credentials;
-use super::fixed::{FixedRequest, StatusQuery};
+use super::fixed::{HardCodedPostRequest, SignedStatusQuery};
 use super::{address, clock};
 use payments::fault::step;
 use payments::time::{Instant, Seconds};
 
 /// Limits on the time, size and rate of requests to a provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Limits {
+pub struct ProviderRequestLimits {
     /// The timeout of one request, including the connection.
     pub request: Duration,
     /// The timeout of a whole look-up with all its requests.
     pub whole: Duration,
     /// The maximum size of one body in bytes. A hundred expanded charges fill a megabyte.
     pub body: usize,
-    /// The maximum number of pages of one list, for each record that it covers.
+    /// The maximum number of pages read from one charge list, for each payment that the list covers.
     pub pages: usize,
     /// The number of requests that may start within one second, unless the adapter declares one.
     pub per_second: usize,
 }
 
-impl Default for Limits {
+impl Default for ProviderRequestLimits {
     fn default() -> Self {
         Self {
             request: Duration::from_secs(10),
@@ -48,7 +48,7 @@ impl Default for Limits {
 
 /// A complete HTTP response with any status.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reply {
+pub struct ProviderHttpResponse {
     pub status: u16,
     pub body: Vec<u8>,
     /// Whether the content type is HTML.
@@ -60,19 +60,20 @@ pub struct Reply {
     pub reused_after: Option<Seconds>,
 }
 
-/// The kind of a look-up's request.
+/// The kind of HTTP request that a provider look-up sends.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Call {
-    /// The target is a path with its query.
+pub enum LookUpRequestKind {
+    /// A GET request, whose target is a path with its query string.
     #[default]
     Get,
-    /// The target is our reference of the payment that was created at this time.
-    Status(StatusQuery, Instant),
+    /// A signed status query. The target is our reference for the payment, and the time is when that payment was
+    /// created.
+    Status(SignedStatusQuery, Instant),
 }
 
-/// The reason why no readable response arrived. It never holds an address, a header or a body.
+/// The reason why no readable response arrived. The value never holds an address, a header or a body.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NoReply {
+pub enum ProviderRequestError {
     /// The request could not be put together.
     #[error("the request was not sent, because the id would change its address")]
     NotSent,
@@ -99,16 +100,16 @@ pub enum NoReply {
 }
 
 /// A client for one provider that can GET, log in and ask for a status.
-pub struct GetOnly {
+pub struct ReadOnlyHttpClient {
     client: Client,
     base: Url,
     credentials: Credentials,
-    tokens: login::Tokens,
-    recent: status::Recent,
+    tokens: login::BearerTokenCache,
+    recent: status::VnPayResponseCache,
     body_limit: usize,
 }
 
-impl fmt::Debug for GetOnly {
+impl fmt::Debug for ReadOnlyHttpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("GetOnly")
             .field("base", &self.base.as_str())
@@ -116,14 +117,14 @@ impl fmt::Debug for GetOnly {
     }
 }
 
-impl GetOnly {
+impl ReadOnlyHttpClient {
     /// Creates a client for `base` that sends `headers` with every request. Returns
     /// `None` if TLS cannot be set up.
     pub fn new(
         base: Url,
         headers: HeaderMap,
         credentials: Credentials,
-        limits: Limits,
+        limits: ProviderRequestLimits,
     ) -> Option<Self> {
         // This fails only if a default is already installed, which is fine.
         let _ = rustls::crypto::ring::default_provider().install_default();
@@ -148,23 +149,25 @@ impl GetOnly {
             client: builder.build().ok()?,
             base,
             credentials,
-            tokens: login::Tokens::default(),
-            recent: status::Recent::default(),
+            tokens: login::BearerTokenCache::default(),
+            recent: status::VnPayResponseCache::default(),
             body_limit: limits.body,
         })
     }
 
     /// Sends the request of a look-up.
-    pub async fn call(
+    pub async fn send_look_up_request(
         &self,
-        call: Call,
+        call: LookUpRequestKind,
         target: &str,
         account: Option<(&HeaderName, &str)>,
         headers: Option<&HeaderMap>,
-    ) -> Result<Reply, NoReply> {
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         match call {
-            Call::Get => self.get(target, account, headers).await,
-            Call::Status(query, created_at) => self.ask_status(query, target, created_at).await,
+            LookUpRequestKind::Get => self.get(target, account, headers).await,
+            LookUpRequestKind::Status(query, created_at) => {
+                self.send_status_query(query, target, created_at).await
+            }
         }
     }
 
@@ -174,45 +177,52 @@ impl GetOnly {
         target: &str,
         account: Option<(&HeaderName, &str)>,
         headers: Option<&HeaderMap>,
-    ) -> Result<Reply, NoReply> {
-        let url = self.below_base(target)?;
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
+        let url = self.url_under_base(target)?;
         let headers = headers.cloned().unwrap_or_default();
         let mut request = self.client.get(url).headers(headers);
         if let Some((name, account)) = account {
-            let value = HeaderValue::from_str(account).map_err(|_| NoReply::NotSent)?;
+            let value =
+                HeaderValue::from_str(account).map_err(|_| ProviderRequestError::NotSent)?;
             request = request.header(name, value);
         }
         match self.credentials.scheme {
-            Scheme::Login(login) => self.get_with_token(login, request).await,
-            Scheme::Header | Scheme::Basic | Scheme::Signed(_) => {
+            ProviderAuthScheme::Login(login) => self.get_with_token(login, request).await,
+            ProviderAuthScheme::Header
+            | ProviderAuthScheme::Basic
+            | ProviderAuthScheme::Signed(_) => {
                 let request = request.headers(self.credentials.headers());
-                self.receive("GET", request).await
+                self.send_and_read_response("GET", request).await
             }
         }
     }
 
-    async fn send_fixed(&self, request: FixedRequest<'_>) -> Result<Reply, NoReply> {
+    async fn send_login_or_status_query(
+        &self,
+        request: HardCodedPostRequest<'_>,
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let request = request.build(&self.client, &self.base, &self.credentials);
-        self.receive("POST", request.ok_or(NoReply::NotSent)?).await
+        self.send_and_read_response("POST", request.ok_or(ProviderRequestError::NotSent)?)
+            .await
     }
 
-    /// Sends a request and reads its whole response. `method` only names the step for fault injection.
-    async fn receive(
+    /// Sends a request and reads its whole response. `method` serves only to name the fault injection point.
+    async fn send_and_read_response(
         &self,
         method: &'static str,
         request: RequestBuilder,
-    ) -> Result<Reply, NoReply> {
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let request = request.header(ACCEPT, HeaderValue::from_static("application/json"));
         let mut response = step(method, "head", request.send())
             .await
-            .map_err(|error| meaning(&error))?;
+            .map_err(|error| classify_transport_error(&error))?;
         let header = |name: HeaderName| {
             let value = response.headers().get(name)?;
             value.to_str().ok().map(str::to_owned)
         };
         let html =
             header(CONTENT_TYPE).is_some_and(|kind| kind.to_ascii_lowercase().contains("html"));
-        let retry_after_s = header(RETRY_AFTER).and_then(|text| seconds_to_wait(&text));
+        let retry_after_s = header(RETRY_AFTER).and_then(|text| parse_retry_after(&text));
         let named = [
             "request-id",
             "x-request-id",
@@ -228,14 +238,14 @@ impl GetOnly {
         let mut body = Vec::new();
         while let Some(chunk) = step(method, "body", response.chunk())
             .await
-            .map_err(|error| meaning(&error))?
+            .map_err(|error| classify_transport_error(&error))?
         {
             if body.len().saturating_add(chunk.len()) > self.body_limit {
-                return Err(NoReply::TooLarge);
+                return Err(ProviderRequestError::TooLarge);
             }
             body.extend_from_slice(&chunk);
         }
-        Ok(Reply {
+        Ok(ProviderHttpResponse {
             status,
             body,
             html,
@@ -246,12 +256,13 @@ impl GetOnly {
     }
 
     /// Removes our credentials, tokens and signatures from a text. Some providers repeat them in their errors.
-    pub fn without_secret(&self, text: &str) -> String {
-        self.credentials.hide(&self.tokens.hide(text))
+    pub fn redact_secrets(&self, text: &str) -> String {
+        self.credentials
+            .redact_secrets(&self.tokens.redact_tokens(text))
     }
 
     /// Returns the full URL, unless normalising it would change its path or origin.
-    fn below_base(&self, target: &str) -> Result<Url, NoReply> {
+    fn url_under_base(&self, target: &str) -> Result<Url, ProviderRequestError> {
         let base_path = self.base.path().trim_end_matches('/');
         let (path, query) = target
             .split_once('?')
@@ -263,32 +274,32 @@ impl GetOnly {
         if url.path() == wanted && url.origin() == self.base.origin() {
             Ok(url)
         } else {
-            Err(NoReply::NotSent)
+            Err(ProviderRequestError::NotSent)
         }
     }
 }
 
 /// Classifies an error. The library's own messages are not used, because they contain addresses.
-fn meaning(error: &reqwest::Error) -> NoReply {
+fn classify_transport_error(error: &reqwest::Error) -> ProviderRequestError {
     if error.is_timeout() {
-        NoReply::TimedOut
+        ProviderRequestError::TimedOut
     } else if error.is_connect() {
-        NoReply::NoConnection
+        ProviderRequestError::NoConnection
     } else if error.is_builder() {
-        NoReply::NotSent
+        ProviderRequestError::NotSent
     } else {
-        NoReply::CutOff
+        ProviderRequestError::CutOff
     }
 }
 
 /// `Retry-After` as seconds, whether it names seconds or a date; at most an hour.
-fn seconds_to_wait(text: &str) -> Option<u64> {
-    const LONGEST: u64 = 3_600;
+fn parse_retry_after(text: &str) -> Option<u64> {
+    const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
     let text = text.trim();
     let seconds = text.parse::<u64>().ok().or_else(|| {
         let until = chrono::DateTime::parse_from_rfc2822(text).ok()?;
         let left = until.signed_duration_since(clock::now()).num_seconds();
         Some(u64::try_from(left).unwrap_or(0))
     })?;
-    Some(seconds.min(LONGEST))
+    Some(seconds.min(MAX_RETRY_AFTER_SECONDS))
 }

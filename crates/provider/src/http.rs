@@ -9,24 +9,27 @@ use futures_util::stream::{self, StreamExt as _};
 
 use payments::evidence::{Evidence, LookupOutcome, LookupStep, Mode};
 use payments::ids::{ProviderAccount, ProviderName};
-use payments::live::{KeyFormat, key_text};
-use payments::policy::ProviderTerms;
+use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::policy::ProviderGuarantees;
 use payments::query::{Query, Window};
 use payments::time::Seconds;
 
-use super::adapter::{Adapter, Sorting};
+use super::adapter::{Adapter, TimeListFiltering};
 use super::address;
-use super::ask::{AT_ONCE, Asking, Changes, ChargeList, Completeness, Pages, Trace};
-use super::calibrate::Calibrations;
+use super::ask::{
+    ChargeListCursor, ChargePageBatch, LookUpCompleteness, LookUpRunner, LookUpTrace,
+    MAX_CONCURRENT_LOOK_UPS, RefundedOrDisputedCharges,
+};
+use super::calibrate::ProviderCalibrationCache;
 use super::credentials::Credentials;
-use super::fingerprint::Fingerprint;
-use super::get_only::{GetOnly, Limits};
-use super::pace::{Pace, Paces, TooSoon};
-use super::reply::{AttemptPeriod, Reply};
+use super::fingerprint::ProviderAccountFingerprint;
+use super::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
+use super::pace::{ProviderRateLimiters, RateLimitDelay, RequestRateLimiter};
+use super::reply::{AttemptPeriodListing, LookUpReply};
 
 /// The reason why a configured provider cannot be used. It never holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum OpenError {
+pub enum ProviderSetupError {
     /// Neither the adapter nor the configuration has an address.
     #[error("provider {0} has no address: set `base_url` in [providers.{0}]")]
     NoAddress(ProviderName),
@@ -77,13 +80,13 @@ pub enum OpenError {
 pub struct HttpProvider {
     /// The adapter as it is configured, without anything that calibration learned.
     pub(super) declared: Box<Adapter>,
-    pub(super) calibrations: Mutex<Calibrations>,
-    /// The mode that the key's prefix or the address shows.
+    pub(super) calibrations: Mutex<ProviderCalibrationCache>,
+    /// The mode, live or test, that the API key's prefix or the address indicates.
     pub(super) key_mode: Option<Mode>,
-    fingerprint: Fingerprint,
-    pub(super) client: GetOnly,
-    limits: Limits,
-    pace: Paces,
+    fingerprint: ProviderAccountFingerprint,
+    pub(super) client: ReadOnlyHttpClient,
+    limits: ProviderRequestLimits,
+    pace: ProviderRateLimiters,
 }
 
 impl fmt::Debug for HttpProvider {
@@ -95,12 +98,19 @@ impl fmt::Debug for HttpProvider {
 }
 
 /// Returns the rate limits. Providers allow fewer requests in test mode.
-fn paces(adapter: &Adapter, mode: Option<Mode>, limits: Limits) -> Paces {
+fn build_rate_limiters(
+    adapter: &Adapter,
+    mode: Option<Mode>,
+    limits: ProviderRequestLimits,
+) -> ProviderRateLimiters {
     let share = if mode == Some(Mode::Test) { 2 } else { 1 };
     let declared = adapter.capacity.requests_per_second;
-    Paces {
-        requests: Pace::new(declared.map_or(limits.per_second, |rate| rate / share)),
-        searches: adapter.capacity.searches_per_second.map(Pace::new),
+    ProviderRateLimiters {
+        requests: RequestRateLimiter::new(declared.map_or(limits.per_second, |rate| rate / share)),
+        searches: adapter
+            .capacity
+            .searches_per_second
+            .map(RequestRateLimiter::new),
     }
 }
 
@@ -109,28 +119,32 @@ impl HttpProvider {
     pub fn open(
         mut adapter: Adapter,
         variable: &dyn Fn(&str) -> Option<String>,
-        mut limits: Limits,
-    ) -> Result<Self, OpenError> {
+        mut limits: ProviderRequestLimits,
+    ) -> Result<Self, ProviderSetupError> {
         let name = adapter.name.clone();
         let address = adapter
             .address
             .as_deref()
-            .ok_or_else(|| OpenError::NoAddress(name.clone()))?;
-        let base = address::check(address).map_err(|why| OpenError::BadAddress {
-            name: name.clone(),
-            why,
-        })?;
+            .ok_or_else(|| ProviderSetupError::NoAddress(name.clone()))?;
+        let base =
+            address::validate_base_url(address).map_err(|why| ProviderSetupError::BadAddress {
+                name: name.clone(),
+                why,
+            })?;
         let auth = adapter.auth.as_ref();
-        let credentials = auth.map(|auth| Credentials::read(&name, auth, variable));
+        let credentials =
+            auth.map(|auth| Credentials::read_from_environment(&name, auth, variable));
         let credentials = credentials.transpose()?.unwrap_or_default();
         let by_address = || {
             let mut addresses = adapter.mode_addresses.iter();
-            let is_base = |address: &str| address::check(address).is_ok_and(|url| url == base);
+            let is_base =
+                |address: &str| address::validate_base_url(address).is_ok_and(|url| url == base);
             addresses.find_map(|(mode, address)| is_base(address).then_some(*mode))
         };
         let key_mode = auth.and_then(|auth| {
-            let by_user = || auth.mode_of(credentials.user());
-            auth.mode_of(credentials.secret()).or_else(by_user)
+            let by_user = || auth.mode_from_key_prefix(credentials.second_credential());
+            auth.mode_from_key_prefix(credentials.secret())
+                .or_else(by_user)
         });
         let key_mode = key_mode.or_else(by_address);
         adapter.mode = key_mode;
@@ -138,12 +152,16 @@ impl HttpProvider {
             limits.request = Duration::from_secs(timeout);
             limits.whole = limits.whole.max(limits.request.saturating_mul(2));
         }
-        let fingerprint = Fingerprint::new(base.as_str(), &adapter, &credentials.basic());
-        let client = GetOnly::new(base, adapter.headers.clone(), credentials, limits)
-            .ok_or(OpenError::NoTls(name))?;
-        let pace = paces(&adapter, key_mode, limits);
+        let fingerprint = ProviderAccountFingerprint::new(
+            base.as_str(),
+            &adapter,
+            &credentials.encode_basic_auth(),
+        );
+        let client = ReadOnlyHttpClient::new(base, adapter.headers.clone(), credentials, limits)
+            .ok_or(ProviderSetupError::NoTls(name))?;
+        let pace = build_rate_limiters(&adapter, key_mode, limits);
         Ok(Self {
-            calibrations: Mutex::new(Calibrations {
+            calibrations: Mutex::new(ProviderCalibrationCache {
                 adapter: Arc::new(adapter.clone()),
                 reports: BTreeMap::new(),
                 directory: None,
@@ -158,92 +176,122 @@ impl HttpProvider {
     }
 
     /// Returns the provider's guarantees about key retention and delays.
-    pub fn terms(&self) -> ProviderTerms {
+    pub fn key_retention_and_delays(&self) -> ProviderGuarantees {
         self.declared.terms
     }
 
-    /// Looks up several records, and returns the evidence for each in the same order. A list that
-    /// covers more than one of them is read once.
-    pub async fn lookup_many(&self, queries: &[Query], period: AttemptPeriod) -> Vec<Reply> {
-        let adapter = self.adapter();
-        let mut asking = self.asking(queries, &adapter);
+    /// Looks up several payments at the provider, and returns the evidence for each in the same order. A charge list
+    /// that covers more than one of them is read once.
+    pub async fn lookup_many(
+        &self,
+        queries: &[Query],
+        period: AttemptPeriodListing,
+    ) -> Vec<LookUpReply> {
+        let adapter = self.calibrated_adapter();
+        let mut asking = self.new_look_up_runner(queries, &adapter);
         asking.attempt_period = period;
         if let [only] = queries {
-            return vec![self.ask(only, &mut asking).await];
+            return vec![
+                self.look_up_payment_unless_backing_off(only, &mut asking)
+                    .await,
+            ];
         }
-        if self.pace.requests.check().is_ok() {
-            Box::pin(asking.read_ahead()).await;
+        if self.pace.requests.ensure_not_paused().is_ok() {
+            Box::pin(asking.prefetch_shared_lists()).await;
         }
-        self.ask_each(queries, &asking).await
+        self.look_up_concurrently(queries, &asking).await
     }
 
-    /// Reads charges as they are now. Each query comes from [`Query::about_charge`].
-    pub async fn read_again(&self, queries: &[Query]) -> Vec<Evidence> {
-        let adapter = self.adapter();
-        let mut asking = self.asking(queries, &adapter);
-        asking.attempt_period = AttemptPeriod::Skip;
-        if self.pace.requests.check().is_ok() {
-            Box::pin(asking.prefetch_by_id()).await;
+    /// Reads charges as they are now. Each query comes from [`Query::for_single_charge`].
+    pub async fn fetch_current_charge_states(&self, queries: &[Query]) -> Vec<Evidence> {
+        let adapter = self.calibrated_adapter();
+        let mut asking = self.new_look_up_runner(queries, &adapter);
+        asking.attempt_period = AttemptPeriodListing::Skip;
+        if self.pace.requests.ensure_not_paused().is_ok() {
+            Box::pin(asking.prefetch_known_charges()).await;
         }
-        let replies = self.ask_each(queries, &asking).await;
+        let replies = self.look_up_concurrently(queries, &asking).await;
         replies.into_iter().map(|reply| reply.evidence).collect()
     }
 
-    async fn ask_each(&self, queries: &[Query], asking: &Asking<'_>) -> Vec<Reply> {
+    async fn look_up_concurrently(
+        &self,
+        queries: &[Query],
+        asking: &LookUpRunner<'_>,
+    ) -> Vec<LookUpReply> {
         let mut look_ups = Vec::with_capacity(queries.len());
         for query in queries {
-            let mut own = asking.fork(query.account.clone());
-            look_ups.push(async move { self.ask(query, &mut own).await });
+            let mut own = asking.fork_for_account(query.account.clone());
+            look_ups.push(async move {
+                self.look_up_payment_unless_backing_off(query, &mut own)
+                    .await
+            });
         }
-        stream::iter(look_ups).buffered(AT_ONCE).collect().await
+        stream::iter(look_ups)
+            .buffered(MAX_CONCURRENT_LOOK_UPS)
+            .collect()
+            .await
     }
 
-    /// A hash of the address, the headers, the declared links and the key. Saved state is valid only for the same one.
-    pub fn fingerprint(&self, format: KeyFormat) -> &str {
-        self.fingerprint.in_format(format)
+    /// Returns a hash of the provider's address, headers, declared links and API key. Saved state is valid only for the
+    /// same hash.
+    pub fn account_fingerprint(&self, format: ReconciliationStateKeyFormat) -> &str {
+        self.fingerprint.hash_in_format(format)
     }
 
     /// Returns a text that changes only when the adapter's file or the provider's section does.
-    pub fn settings_identity(&self) -> String {
-        key_text(&self.declared.definition)
+    pub fn canonical_settings_text(&self) -> String {
+        join_length_prefixed(&self.declared.definition)
     }
 
-    pub(super) fn asking<'a>(&'a self, queries: &'a [Query], adapter: &'a Adapter) -> Asking<'a> {
-        Asking::about(queries, adapter, &self.client, &self.pace, self.limits)
+    pub(super) fn new_look_up_runner<'a>(
+        &'a self,
+        queries: &'a [Query],
+        adapter: &'a Adapter,
+    ) -> LookUpRunner<'a> {
+        LookUpRunner::for_queries(queries, adapter, &self.client, &self.pace, self.limits)
     }
 
-    /// Fails during a pause that the provider asked for.
-    pub(super) fn check_pause(&self) -> Result<(), String> {
-        let wait = |too_soon: TooSoon| {
+    /// Fails while we are backing off at the provider's request.
+    pub(super) fn ensure_not_backing_off(&self) -> Result<(), String> {
+        let wait = |too_soon: RateLimitDelay| {
             format!(
                 "the next request to the provider has to wait {} s",
                 too_soon.wait_s
             )
         };
-        self.pace.requests.check().map_err(wait)
+        self.pace.requests.ensure_not_paused().map_err(wait)
     }
 
     /// Explains why a request had no usable response, and backs off if the provider asked for that.
-    pub(super) fn explain(&self, rest: Completeness) -> String {
+    pub(super) fn explain_failure_and_back_off(&self, rest: LookUpCompleteness) -> String {
         match rest {
-            Completeness::NoResponse { why, retry_after_s } => {
-                self.pace.requests.quiet(retry_after_s.unwrap_or(0));
+            LookUpCompleteness::NoResponse { why, retry_after_s } => {
+                self.pace
+                    .requests
+                    .pause_requests(retry_after_s.unwrap_or(0));
                 why
             }
-            Completeness::FilterIgnored => {
+            LookUpCompleteness::FilterIgnored => {
                 "the provider listed charges outside the requested period".to_owned()
             }
-            Completeness::NotAsked(_) => "the provider has no look-up by that id".to_owned(),
-            Completeness::Complete
-            | Completeness::TooLong(_)
-            | Completeness::Unpaged
-            | Completeness::Unsupported(_) => "the provider's list may be incomplete".to_owned(),
+            LookUpCompleteness::NotAsked(_) => "the provider has no look-up by that id".to_owned(),
+            LookUpCompleteness::Complete
+            | LookUpCompleteness::TooLong(_)
+            | LookUpCompleteness::Unpaged
+            | LookUpCompleteness::Unsupported(_) => {
+                "the provider's list may be incomplete".to_owned()
+            }
         }
     }
 
-    async fn ask(&self, query: &Query, asking: &mut Asking<'_>) -> Reply {
-        let turn = self.pace.requests.check();
-        let mut trace = Trace::new();
+    async fn look_up_payment_unless_backing_off(
+        &self,
+        query: &Query,
+        asking: &mut LookUpRunner<'_>,
+    ) -> LookUpReply {
+        let turn = self.pace.requests.ensure_not_paused();
+        let mut trace = LookUpTrace::new();
         let outcome = if let Err(too_soon) = turn {
             let why = "not asked, because the provider asked for a pause or too many look-ups are \
              waiting";
@@ -261,14 +309,14 @@ impl HttpProvider {
                 retry_after_s,
             }
         } else {
-            let outcome = Box::pin(asking.outcome(query, &mut trace)).await;
+            let outcome = Box::pin(asking.look_up_payment(query, &mut trace)).await;
             if let Some(seconds) = trace
                 .steps
                 .iter()
                 .filter_map(|step| step.retry_after_s)
                 .max()
             {
-                self.pace.requests.quiet(seconds);
+                self.pace.requests.pause_requests(seconds);
             }
             outcome
         };
@@ -281,7 +329,7 @@ impl HttpProvider {
             steps: trace.steps,
             disputed: None,
         };
-        Reply {
+        LookUpReply {
             evidence,
             search: trace.search,
             unconfirmed: trace.unconfirmed,
@@ -289,44 +337,52 @@ impl HttpProvider {
     }
 
     /// Whether the provider lists its charges by time.
-    pub fn lists_by_time(&self) -> bool {
-        self.declared.by_time().is_some()
+    pub fn can_list_charges_by_time(&self) -> bool {
+        self.declared.period_charge_list_look_up().is_some()
     }
 
     /// Whether a part of a period can be listed without reading all newer charges first.
-    pub fn filters_by_time(&self) -> bool {
+    pub fn can_filter_charge_list_by_time(&self) -> bool {
         self.declared
-            .by_time()
-            .is_some_and(|list| list.sorting == Sorting::Filtered)
+            .period_charge_list_look_up()
+            .is_some_and(|list| list.sorting == TimeListFiltering::Filtered)
     }
 
     /// Returns the next few pages of all charges made in a period.
-    pub async fn charges_made(&self, list: ChargeList) -> Result<Pages, String> {
-        let adapter = self.adapter();
+    pub async fn list_next_charge_pages(
+        &self,
+        list: ChargeListCursor,
+    ) -> Result<ChargePageBatch, String> {
+        let adapter = self.calibrated_adapter();
         let look_up = adapter
-            .by_time()
+            .period_charge_list_look_up()
             .ok_or("the provider does not list charges by time")?;
-        self.check_pause()?;
-        let pages = Box::pin(self.asking(&[], &adapter).fork(None).pages(look_up, list)).await;
-        pages.map_err(|rest| self.explain(rest))
+        self.ensure_not_backing_off()?;
+        let pages = Box::pin(
+            self.new_look_up_runner(&[], &adapter)
+                .fork_for_account(None)
+                .read_next_pages(look_up, list),
+        )
+        .await;
+        pages.map_err(|rest| self.explain_failure_and_back_off(rest))
     }
 
     /// Returns the charges that got a refund or a dispute in a period. An adapter without such
     /// lists returns none.
-    pub async fn changed_in(
+    pub async fn list_refunded_or_disputed(
         &self,
         window: Window,
         account: Option<&ProviderAccount>,
-    ) -> Result<Changes, String> {
-        let adapter = self.adapter();
+    ) -> Result<RefundedOrDisputedCharges, String> {
+        let adapter = self.calibrated_adapter();
         if adapter.changes.is_empty() {
-            return Ok(Changes::default());
+            return Ok(RefundedOrDisputedCharges::default());
         }
-        self.check_pause()?;
-        let mut asking = self.asking(&[], &adapter);
+        self.ensure_not_backing_off()?;
+        let mut asking = self.new_look_up_runner(&[], &adapter);
         asking.account = account.cloned();
-        let changes = asking.changes(window).await;
-        changes.map_err(|rest| self.explain(rest))
+        let changes = asking.list_refunds_and_disputes(window).await;
+        changes.map_err(|rest| self.explain_failure_and_back_off(rest))
     }
 
     /// Returns the provider's name, as the service writes it.
@@ -334,10 +390,12 @@ impl HttpProvider {
         &self.declared.name
     }
 
-    /// Runs every look-up that applies to a record. A failure is reported as `Unreachable`.
+    /// Runs every provider look-up that applies to a payment. A failure is reported as `Unreachable`.
     pub async fn lookup(&self, query: &Query) -> Evidence {
-        let adapter = self.adapter();
-        let mut asking = self.asking(std::slice::from_ref(query), &adapter);
-        self.ask(query, &mut asking).await.evidence
+        let adapter = self.calibrated_adapter();
+        let mut asking = self.new_look_up_runner(std::slice::from_ref(query), &adapter);
+        self.look_up_payment_unless_backing_off(query, &mut asking)
+            .await
+            .evidence
     }
 }

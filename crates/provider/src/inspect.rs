@@ -3,23 +3,23 @@
 
 use futures_util::FutureExt as _;
 
-use payments::calibration::probe::Inspected;
+use payments::calibration::probe::InspectedCharge;
 use payments::evidence::LookupStep;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::Window;
 
-use super::ask::{Asking, Completeness};
+use super::ask::{LookUpCompleteness, LookUpRunner};
 use super::checkout;
 use super::clock;
 use super::http::HttpProvider;
-use super::object::ObjectKind;
+use super::object::ProviderObjectKind;
 
-/// Whether the key may read one kind of object.
+/// Whether the API key may read one kind of provider object.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Right {
+pub struct KeyReadPermission {
     /// The name of the list that was tried, such as "charges by time".
     pub list: String,
-    /// Whether look-ups or live reconciliation read that list for this shop.
+    /// Whether provider look-ups or live reconciliation need this list for this shop.
     pub is_needed: bool,
     /// The reason why the list could not be read.
     pub refusal: Option<String>,
@@ -27,14 +27,19 @@ pub struct Right {
 
 impl HttpProvider {
     /// Reads one charge by any of its ids. `None`: the provider says that it has no such object.
-    pub async fn inspect(
+    pub async fn inspect_charge(
         &self,
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
-    ) -> Result<Option<Inspected>, String> {
-        self.check_pause()?;
+    ) -> Result<Option<InspectedCharge>, String> {
+        self.ensure_not_backing_off()?;
         let found = self
-            .inspect_now(id, account, Wrappers::Used, &mut Vec::new())
+            .inspect_charge_ignoring_backoff(
+                id,
+                account,
+                WrapperObjectsToFetch::Used,
+                &mut Vec::new(),
+            )
             .await?;
         if let Some(location) = found.as_ref().and_then(|one| one.location.as_ref()) {
             self.add_location(location);
@@ -42,29 +47,32 @@ impl HttpProvider {
         Ok(found)
     }
 
-    pub(super) async fn inspect_now(
+    pub(super) async fn inspect_charge_ignoring_backoff(
         &self,
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
-        wrappers: Wrappers,
+        wrappers: WrapperObjectsToFetch,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Inspected>, String> {
-        let adapter = self.adapter();
-        let wrappers: Vec<&ObjectKind> = if wrappers == Wrappers::All || !self.is_calibrated() {
-            adapter.objects.iter().collect()
-        } else {
-            adapter.used_wrappers().collect()
-        };
-        let mut asking = self.asking(&[], &adapter);
+    ) -> Result<Option<InspectedCharge>, String> {
+        let adapter = self.calibrated_adapter();
+        let wrappers: Vec<&ProviderObjectKind> =
+            if wrappers == WrapperObjectsToFetch::All || !self.is_calibrated() {
+                adapter.objects.iter().collect()
+            } else {
+                adapter.wrapper_object_kinds_in_use().collect()
+            };
+        let mut asking = self.new_look_up_runner(&[], &adapter);
         asking.account = account.cloned();
-        let found = read(&mut asking, id, &wrappers, steps).boxed().await;
-        found.map_err(|rest| self.explain(rest))
+        let found = read_charge_with_wrappers(&mut asking, id, &wrappers, steps)
+            .boxed()
+            .await;
+        found.map_err(|rest| self.explain_failure_and_back_off(rest))
     }
 
-    /// Sends one request to each list by time, to learn what the key may read.
-    pub async fn rights(&self) -> Vec<Right> {
-        let adapter = self.adapter();
-        let asking = self.asking(&[], &adapter);
+    /// Sends one request to each of the provider's lists by time, to find out what the API key may read.
+    pub async fn probe_key_permissions(&self) -> Vec<KeyReadPermission> {
+        let adapter = self.calibrated_adapter();
+        let asking = self.new_look_up_runner(&[], &adapter);
         let now = clock::now();
         let window = Window { from: now, to: now };
         let lists = adapter.look_ups.iter().chain(&adapter.changes);
@@ -72,17 +80,17 @@ impl HttpProvider {
         let mut rights = Vec::new();
         for look_up in lists.filter(|look_up| look_up.matched.is_none()) {
             let refusal = match asking.list_of_time(look_up, window, None, 1).await.rest {
-                Completeness::NoResponse { why, .. } => Some(why),
-                Completeness::Complete
-                | Completeness::Unpaged
-                | Completeness::TooLong(_)
-                | Completeness::FilterIgnored
-                | Completeness::NotAsked(_)
-                | Completeness::Unsupported(_) => None,
+                LookUpCompleteness::NoResponse { why, .. } => Some(why),
+                LookUpCompleteness::Complete
+                | LookUpCompleteness::Unpaged
+                | LookUpCompleteness::TooLong(_)
+                | LookUpCompleteness::FilterIgnored
+                | LookUpCompleteness::NotAsked(_)
+                | LookUpCompleteness::Unsupported(_) => None,
             };
-            rights.push(Right {
+            rights.push(KeyReadPermission {
                 list: look_up.name.clone(),
-                is_needed: adapter.sends(look_up, None),
+                is_needed: adapter.should_send_look_up(look_up, None),
                 refusal,
             });
         }
@@ -90,39 +98,42 @@ impl HttpProvider {
     }
 }
 
-/// The wrappers of a charge that are looked for.
+/// Selects which kinds of wrapper object, such as a Checkout Session, are fetched for an inspected charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wrappers {
-    /// Those that the shop is known to use, or all while that is not known.
+pub(super) enum WrapperObjectsToFetch {
+    /// Fetches only the kinds of wrapper object that the shop is known to use, or all of them while that is not known.
     Used,
     All,
 }
 
-async fn read(
-    asking: &mut Asking<'_>,
+async fn read_charge_with_wrappers(
+    asking: &mut LookUpRunner<'_>,
     id: &ProviderRef,
-    wrappers: &[&ObjectKind],
+    wrappers: &[&ProviderObjectKind],
     steps: &mut Vec<LookupStep>,
-) -> Result<Option<Inspected>, Completeness> {
-    let Some(first) = asking.by_id(id, steps).await? else {
+) -> Result<Option<InspectedCharge>, LookUpCompleteness> {
+    let Some(first) = asking.fetch_object_by_provider_id(id, steps).await? else {
         return Ok(None);
     };
     let object = first.object.clone();
     let payments = asking.with_payments(first, steps).await?;
-    let Some(first) = checkout::representative(payments) else {
+    let Some(first) = checkout::representative_charge(payments) else {
         return Ok(None);
     };
-    let charge = asking.follow(first, steps).await?;
+    let charge = asking.resolve_referenced_object(first, steps).await?;
     let mut charge = asking.with_parent(charge, steps).await;
     for wrapper in wrappers.iter().filter(|wrapper| wrapper.name != object) {
         // A key without the right to read wrappers still finds the charge.
-        if let Ok(Some(found)) = asking.wrapper_of(&charge, wrapper, steps).await {
-            charge = charge.joined_with(&found);
+        if let Ok(Some(found)) = asking
+            .fetch_wrapper_of_charge(&charge, wrapper, steps)
+            .await
+        {
+            charge = charge.merge_provider_and_merchant_ids(&found);
         }
     }
-    let charge = asking.with_disputes(charge, steps).await;
-    Ok(Some(Inspected {
-        charge: charge.whole.map_err(super::ask::no_response)?,
+    let charge = asking.add_dispute_outcome(charge, steps).await;
+    Ok(Some(InspectedCharge {
+        charge: charge.whole.map_err(super::ask::no_response_outcome)?,
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
         location: charge.location,

@@ -11,9 +11,9 @@ use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 /// The maximum nesting depth. Real responses stay below ten.
-const DEEPEST: usize = 32;
+const MAX_NESTING_DEPTH: usize = 32;
 
-const METADATA: &str = "metadata";
+const METADATA_FIELD: &str = "metadata";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Json {
@@ -30,36 +30,39 @@ pub enum Json {
 impl Json {
     /// Reads a whole body.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let raw: &RawValue = serde_json::from_str(text).map_err(|error| reason(&error))?;
-        Self::read(raw, 0)
+        let raw: &RawValue =
+            serde_json::from_str(text).map_err(|error| describe_parse_error(&error))?;
+        Self::from_raw_value(raw, 0)
     }
 
-    fn read(raw: &RawValue, depth: usize) -> Result<Self, String> {
-        if depth > DEEPEST {
-            return Err(format!("nested deeper than {DEEPEST} levels"));
+    fn from_raw_value(raw: &RawValue, depth: usize) -> Result<Self, String> {
+        if depth > MAX_NESTING_DEPTH {
+            return Err(format!("nested deeper than {MAX_NESTING_DEPTH} levels"));
         }
         let text = raw.get();
         let below = depth.saturating_add(1);
         match text.bytes().next() {
             Some(b'{') => {
-                let Members(members) = serde_json::from_str(text).map_err(|e| reason(&e))?;
+                let UniqueObjectMembers(members) =
+                    serde_json::from_str(text).map_err(|e| describe_parse_error(&e))?;
                 let object: Result<_, String> = members
                     .into_iter()
-                    .map(|(key, value)| Ok((key, Self::read(value, below)?)))
+                    .map(|(key, value)| Ok((key, Self::from_raw_value(value, below)?)))
                     .collect();
                 object.map(Self::Object)
             }
             Some(b'[') => {
-                let items: Vec<&RawValue> = serde_json::from_str(text).map_err(|e| reason(&e))?;
+                let items: Vec<&RawValue> =
+                    serde_json::from_str(text).map_err(|e| describe_parse_error(&e))?;
                 let list: Result<_, String> = items
                     .into_iter()
-                    .map(|item| Self::read(item, below))
+                    .map(|item| Self::from_raw_value(item, below))
                     .collect();
                 list.map(Self::List)
             }
             Some(b'"') => serde_json::from_str(text)
                 .map(Self::Text)
-                .map_err(|error| reason(&error)),
+                .map_err(|error| describe_parse_error(&error)),
             Some(b't' | b'f') => Ok(Self::Truth(text == "true")),
             Some(b'n') => Ok(Self::Null),
             Some(_) => Ok(Self::Number(text.to_owned())),
@@ -68,7 +71,7 @@ impl Json {
     }
 
     /// The value at a JSON pointer (RFC 6901). `null` counts as absent.
-    pub fn at(&self, pointer: &Pointer) -> Option<&Self> {
+    pub fn value_at(&self, pointer: &JsonPointer) -> Option<&Self> {
         let mut here = self;
         for step in &pointer.0 {
             here = match here {
@@ -81,7 +84,7 @@ impl Json {
     }
 
     /// Every value at a JSON pointer in which `*` stands for each item of a list.
-    pub fn all(&self, pointer: &Pointer) -> Vec<&Self> {
+    pub fn all_values_at(&self, pointer: &JsonPointer) -> Vec<&Self> {
         let mut here = vec![self];
         for step in &pointer.0 {
             here = here
@@ -94,7 +97,7 @@ impl Json {
                     | Self::Truth(_)
                     | Self::Number(_)
                     | Self::Text(_) => value
-                        .at(&Pointer(vec![step.clone()]))
+                        .value_at(&JsonPointer(vec![step.clone()]))
                         .into_iter()
                         .collect::<Vec<_>>(),
                 })
@@ -105,7 +108,7 @@ impl Json {
     }
 
     /// The text of a string or a number.
-    pub fn scalar(&self) -> Option<&str> {
+    pub fn scalar_text(&self) -> Option<&str> {
         match self {
             Self::Text(text) | Self::Number(text) => Some(text),
             Self::Null | Self::Truth(_) | Self::List(_) | Self::Object(_) => None,
@@ -113,13 +116,14 @@ impl Json {
     }
 
     /// The text of an object's member that is a string or a number.
-    pub fn member(&self, name: &str) -> Option<&str> {
-        self.at(&Pointer(vec![name.to_owned()]))?.scalar()
+    pub fn member_text(&self, name: &str) -> Option<&str> {
+        self.value_at(&JsonPointer(vec![name.to_owned()]))?
+            .scalar_text()
     }
 
     /// Sets a member of an object. Any other value is returned unchanged.
     #[must_use]
-    pub fn with_member(mut self, name: &str, value: Self) -> Self {
+    pub fn with_object_member(mut self, name: &str, value: Self) -> Self {
         if let Self::Object(members) = &mut self {
             members.insert(name.to_owned(), value);
         }
@@ -127,7 +131,7 @@ impl Json {
     }
 
     /// Returns the value's type, for messages.
-    pub fn kind(&self) -> &'static str {
+    pub fn type_description(&self) -> &'static str {
         match self {
             Self::Null => "null",
             Self::Truth(_) => "true or false",
@@ -140,7 +144,7 @@ impl Json {
 }
 
 /// Describes a parse error without quoting the input.
-fn reason(error: &serde_json::Error) -> String {
+fn describe_parse_error(error: &serde_json::Error) -> String {
     if error.is_data() {
         error.to_string()
     } else {
@@ -149,13 +153,13 @@ fn reason(error: &serde_json::Error) -> String {
 }
 
 /// The members of an object, in order, every key once.
-struct Members<'a>(BTreeMap<String, &'a RawValue>);
+struct UniqueObjectMembers<'a>(BTreeMap<String, &'a RawValue>);
 
-impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
+impl<'de: 'a, 'a> Deserialize<'de> for UniqueObjectMembers<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
         impl<'de> Visitor<'de> for Reader {
-            type Value = Members<'de>;
+            type Value = UniqueObjectMembers<'de>;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("an object")
             }
@@ -166,7 +170,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
                         return Err(A::Error::custom("an object has the same key twice"));
                     }
                 }
-                Ok(Members(members))
+                Ok(UniqueObjectMembers(members))
             }
         }
         deserializer.deserialize_map(Reader)
@@ -175,10 +179,10 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
 
 /// A parsed JSON pointer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Pointer(Vec<String>);
+pub struct JsonPointer(Vec<String>);
 
-impl Pointer {
-    /// Reads `/data/0/id`.
+impl JsonPointer {
+    /// Parses a JSON pointer such as `/data/0/id`.
     pub fn parse(text: &str) -> Result<Self, String> {
         if text.is_empty() {
             return Ok(Self(Vec::new()));
@@ -193,34 +197,35 @@ impl Pointer {
         ))
     }
 
-    /// Reads `metadata.code`. A metadata name may hold dots itself, so only the first one separates there.
+    /// Parses a dotted field name such as `metadata.code`. A metadata name may contain dots itself, so a name under
+    /// `metadata` is split only at the first dot.
     pub fn from_dotted(field: &str) -> Self {
         match field.split_once('.') {
-            Some((METADATA, name)) => Self(vec![METADATA.to_owned(), name.to_owned()]),
+            Some((METADATA_FIELD, name)) => Self(vec![METADATA_FIELD.to_owned(), name.to_owned()]),
             Some(_) | None => Self(field.split('.').map(str::to_owned).collect()),
         }
     }
 
     /// Splits the pointer into the parts before and after its first `*`, if it has one.
-    pub fn split_at_star(&self) -> (Self, Option<Self>) {
+    pub fn split_at_wildcard(&self) -> (Self, Option<Self>) {
         let mut parts = self.0.splitn(2, |step| step == "*");
         let outer = Self(parts.next().unwrap_or_default().to_vec());
         (outer, parts.next().map(|inner| Self(inner.to_vec())))
     }
 
     /// Whether this points into the member `name` of the whole object.
-    pub fn is_within(&self, name: &str) -> bool {
+    pub fn starts_with_member(&self, name: &str) -> bool {
         self.0.first().is_some_and(|first| first == name)
     }
 
-    pub fn dotted(&self) -> String {
+    pub fn dotted_path(&self) -> String {
         self.0.join(".")
     }
 
     /// The name, if this points at one entry of an object's metadata.
-    pub fn metadata_name(&self) -> Option<&str> {
+    pub fn metadata_key(&self) -> Option<&str> {
         match self.0.as_slice() {
-            [parent, name] if parent == METADATA => Some(name),
+            [parent, name] if parent == METADATA_FIELD => Some(name),
             _ => None,
         }
     }
@@ -233,7 +238,10 @@ mod tests {
     #[test]
     fn numbers_stay_as_they_were_sent() {
         let json = Json::parse(r#" {"amount": 12.30, "list": [1, "x", null, true]} "#).unwrap();
-        let at = |pointer: &str| json.at(&Pointer::parse(pointer).unwrap()).cloned();
+        let at = |pointer: &str| {
+            json.value_at(&JsonPointer::parse(pointer).unwrap())
+                .cloned()
+        };
         assert_eq!(at("/amount"), Some(Json::Number("12.30".to_owned())));
         assert_eq!(at("/list/1"), Some(Json::Text("x".to_owned())));
         assert_eq!(at("/list/2"), None, "null is absent");
@@ -262,8 +270,11 @@ mod tests {
     #[test]
     fn pointers_follow_the_standard() {
         let json = Json::parse(r#"{"a/b":{"~":1}}"#).unwrap();
-        assert!(json.at(&Pointer::parse("/a~1b/~0").unwrap()).is_some());
-        assert!(Pointer::parse("a").is_err());
+        assert!(
+            json.value_at(&JsonPointer::parse("/a~1b/~0").unwrap())
+                .is_some()
+        );
+        assert!(JsonPointer::parse("a").is_err());
     }
 
     #[test]
@@ -272,7 +283,10 @@ mod tests {
             r#"{"refunds":{"data":[{"status":"succeeded"},{"status":null},{"status":"pending"}]}}"#,
         );
         let json = json.unwrap();
-        let all = |pointer: &str| json.all(&Pointer::parse(pointer).unwrap()).len();
+        let all = |pointer: &str| {
+            json.all_values_at(&JsonPointer::parse(pointer).unwrap())
+                .len()
+        };
         assert_eq!(all("/refunds/data/*/status"), 2, "null is absent");
         assert_eq!(all("/refunds/data/2/status"), 1);
         assert_eq!(all("/refunds/*/status"), 0, "an object is no list");

@@ -3,7 +3,7 @@
 //!
 //! A provider is described by an adapter, which is one TOML file. It holds the address, the
 //! authentication, the fields of a charge, the meaning of each status, the look-ups, and whether an
-//! empty result proves anything. To add a provider, add a file and a line in [`BUILT_IN`], or name
+//! empty result proves anything. To add a provider, add a file and a line in [`BUILT_IN_ADAPTERS`], or name
 //! a file of your own in the configuration.
 //!
 //! ```no_run
@@ -49,20 +49,22 @@ mod stored_id;
 mod template;
 mod window;
 
-pub use adapter::{Adapter, TakesNoUser};
-pub use address::check as check_address;
-pub use ask::{Changes, ChargeList, MOST_PAGES, Pages};
-pub use calibrate::ExpectedMode;
-pub use file::read as read_adapter;
-pub use get_only::Limits;
-pub use http::{HttpProvider, OpenError};
-pub use inspect::Right;
-pub use optional::{Filter, Guarantee, NotOptional};
-pub use payments::calibration::probe::Inspected;
-pub use reply::{AttemptPeriod, Reply};
+pub use adapter::{Adapter, UserCredentialUnsupported};
+pub use address::validate_base_url as check_address;
+pub use ask::{
+    ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundedOrDisputedCharges,
+};
+pub use calibrate::ExpectedLiveOrTestMode;
+pub use file::parse_adapter_file as read_adapter;
+pub use get_only::ProviderRequestLimits;
+pub use http::{HttpProvider, ProviderSetupError};
+pub use inspect::KeyReadPermission;
+pub use optional::{FilterGuarantee, NoOptionalLookUp, OptionalLookUpFilter};
+pub use payments::calibration::probe::InspectedCharge;
+pub use reply::{AttemptPeriodListing, LookUpReply};
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
-pub const BUILT_IN: &[(&str, &str)] = &[
+pub const BUILT_IN_ADAPTERS: &[(&str, &str)] = &[
     ("stripe", include_str!("adapters/stripe.toml")),
     ("paypal", include_str!("adapters/paypal.toml")),
     ("square", include_str!("adapters/square.toml")),
@@ -84,8 +86,8 @@ pub const BUILT_IN: &[(&str, &str)] = &[
 ];
 
 /// Returns the built-in adapter of that name, if there is one.
-pub fn built_in(name: &str) -> Option<Adapter> {
-    let (_, text) = BUILT_IN.iter().find(|(known, _)| *known == name)?;
+pub fn built_in_adapter(name: &str) -> Option<Adapter> {
+    let (_, text) = BUILT_IN_ADAPTERS.iter().find(|(known, _)| *known == name)?;
     // A test checks that every built-in adapter parses.
     read_adapter(text).ok()
 }

@@ -2,78 +2,80 @@
 
 use strum::VariantArray as _;
 
-use payments::calibration::CalibrationReport;
-use payments::links::{LinkColumn, LinkTarget, Links};
+use payments::calibration::ProviderCalibrationReport;
+use payments::links::{ChargeLinkColumn, LinkedIdKind, Links};
 
-use super::adapter::{Adapter, Confirms, Consistency, LookUp, Shape};
+use super::adapter::{
+    Adapter, DeclinedIntentConfirmer, LookUp, LookUpConsistency, LookUpResponseShape,
+};
 use super::declared::Section;
-use super::file::{duration, headers, timeout};
-use super::json::Pointer;
-use super::object::PARENT;
-use super::template::Id;
+use super::file::{headers, optional_duration, parse_timeout};
+use super::json::JsonPointer;
+use super::object::PARENT_JSON_FIELD;
+use super::template::LookUpIdKind;
 
 impl Adapter {
     /// Reads the keys of `[providers.NAME]` that change how the provider is asked.
-    pub fn configure(&mut self, section: &mut Section<'_>) {
-        if let Some(links) = section.section("links") {
-            self.links = read_links(links);
+    pub fn apply_provider_settings(&mut self, section: &mut Section<'_>) {
+        if let Some(links) = section.read_subtable("links") {
+            self.links = parse_id_field_mappings(links);
         }
-        self.read_reference(section);
-        self.read_confirms(section);
-        self.apply(&self.links.clone());
-        if let Some(parameters) = section.section("list_parameters") {
+        self.read_reference_setting(section);
+        self.read_intent_confirmer_setting(section);
+        self.apply_id_field_mappings(&self.links.clone());
+        if let Some(parameters) = section.read_subtable("list_parameters") {
             self.read_list_parameters(parameters);
         }
-        self.timeout = timeout(section).or(self.timeout);
-        let rate = super::file::capacity::count(section, "requests_per_second");
+        self.timeout = parse_timeout(section).or(self.timeout);
+        let rate = super::file::capacity::parse_bounded_count(section, "requests_per_second");
         self.capacity.requests_per_second = rate.or(self.capacity.requests_per_second);
-        let escalate_after = duration(section, "escalate_after");
+        let escalate_after = optional_duration(section, "escalate_after");
         self.terms.escalate_after = escalate_after.or(self.terms.escalate_after);
-        if let Some(more) = section.section("headers") {
+        if let Some(more) = section.read_subtable("headers") {
             let secret = self.auth.as_ref().map(|auth| auth.header.as_str());
-            self.headers.extend(headers::read(more, secret));
+            self.headers.extend(headers::parse_headers(more, secret));
         }
     }
 
     /// Reads `reference`, which links one of our columns to the provider's field for the merchant's id.
-    fn read_reference(&mut self, section: &mut Section<'_>) {
+    fn read_reference_setting(&mut self, section: &mut Section<'_>) {
         let parse = |word: &str| {
-            word.parse::<LinkColumn>()
-                .map_err(|_| format!("must be {}", one_of_columns()))
+            word.parse::<ChargeLinkColumn>()
+                .map_err(|_| format!("must be {}", describe_mappable_id_columns()))
         };
-        let Some(column) = section.parsed("reference", parse) else {
+        let Some(column) = section.parse_string("reference", parse) else {
             return;
         };
-        let target = column.get_ref().target();
+        let target = column.get_ref().linked_id_kind();
         let mistake = match &self.reference_field {
             None => "this adapter has no field for your reference; use `links` instead",
-            Some(_) if self.links.to(target).is_some() => {
+            Some(_) if self.links.link_for_id_kind(target).is_some() => {
                 "`links` already has a field for this id; remove one of the two"
             }
-            Some(field) => return self.links.set(*column.get_ref(), field.dotted()),
+            Some(field) => return self.links.set(*column.get_ref(), field.dotted_path()),
         };
-        section.wrong(&column.span(), format!("`reference`: {mistake}"));
+        section.report_error(&column.span(), format!("`reference`: {mistake}"));
     }
 
-    fn read_confirms(&mut self, section: &mut Section<'_>) {
+    fn read_intent_confirmer_setting(&mut self, section: &mut Section<'_>) {
         let is_stripe = self.kind == "stripe";
         let parse = |word: &str| match word {
-            "customer" => Ok(Confirms::Customer),
-            "server" if is_stripe => Ok(Confirms::Server),
+            "customer" => Ok(DeclinedIntentConfirmer::Customer),
+            "server" if is_stripe => Ok(DeclinedIntentConfirmer::Server),
             "server" => Err("can be \"server\" only with the adapter `stripe`".to_owned()),
             _ => Err("must be one of: customer, server".to_owned()),
         };
-        if let Some(confirms) = section.parsed("confirms", parse) {
+        if let Some(confirms) = section.parse_string("confirms", parse) {
             self.confirms = confirms.into_inner();
         }
     }
 
     fn read_list_parameters(&mut self, mut section: Section<'_>) {
         let text = |value: &toml::de::DeValue<'_>| value.as_str().map(str::to_owned);
-        for (name, value) in section.rest("a text in quotes", text) {
+        for (name, value) in section.read_remaining_values("a text in quotes", text) {
             // Some servers take the HTTP method from a parameter such as `_method`.
             if name.get_ref().to_lowercase().contains("method") {
-                section.wrong(
+                section.report_error(
                     &name.span(),
                     "this parameter cannot be set, because it may change the method",
                 );
@@ -88,24 +90,26 @@ impl Adapter {
                 .look_ups
                 .iter_mut()
                 .chain(&mut self.reconciliation_list);
-            let is_list =
-                |one: &&mut LookUp| one.shape != Shape::One && one.matched != Some(Id::ProviderRef);
+            let is_list = |one: &&mut LookUp| {
+                one.shape != LookUpResponseShape::One
+                    && one.matched != Some(LookUpIdKind::ProviderRef)
+            };
             for list in all.chain(&mut self.changes).filter(is_list) {
                 list.path.add_parameter(name.get_ref(), &value);
             }
         }
     }
 
-    /// The declared links that calibration can check. A charge that is read by its id may lack the
-    /// reference, as Razorpay's does.
-    pub(super) fn links_to_check(&self) -> Links {
+    /// Returns the declared links from our ids to provider fields that calibration can check. A charge that is fetched
+    /// by its id may lack the merchant reference, as Razorpay's does.
+    pub(super) fn verifiable_id_field_mappings(&self) -> Links {
         let is_hidden = |field: &str| {
-            self.is_reference(field)
+            self.is_reference_field(field)
                 && !self.link_fields.is_empty()
                 && !self
                     .link_fields
                     .iter()
-                    .any(|at| field.starts_with(&at.dotted()))
+                    .any(|at| field.starts_with(&at.dotted_path()))
         };
         let mut links = Links::default();
         for (column, field) in self.links.iter().filter(|(_, field)| !is_hidden(field)) {
@@ -114,23 +118,24 @@ impl Adapter {
         links
     }
 
-    pub(super) fn is_reference(&self, field: &str) -> bool {
-        self.reference_field == Some(Pointer::from_dotted(field))
+    pub(super) fn is_reference_field(&self, field: &str) -> bool {
+        self.reference_field == Some(JsonPointer::from_dotted(field))
     }
 
-    /// Makes the look-ups by reference send our order or our key, because the shop sent that.
-    fn use_as_reference(&mut self, target: LinkTarget) {
+    /// Makes the look-ups by merchant reference send our order id or our key, because the shop sent that as its
+    /// reference.
+    fn use_id_as_merchant_reference(&mut self, target: LinkedIdKind) {
         let id = match target {
-            LinkTarget::Payment => return,
-            LinkTarget::Order => Id::Order,
-            LinkTarget::Key => Id::ProviderKey,
+            LinkedIdKind::Payment => return,
+            LinkedIdKind::Order => LookUpIdKind::Order,
+            LinkedIdKind::Key => LookUpIdKind::ProviderKey,
         };
         if self.main.fields.reference == self.reference_field {
-            self.set_link(LinkTarget::Payment, None);
+            self.set_id_field_on_all_objects(LinkedIdKind::Payment, None);
         }
         for look_up in &mut self.look_ups {
-            if look_up.matched == Some(Id::Payment)
-                && let Some(path) = look_up.path.with_payment_as(id)
+            if look_up.matched == Some(LookUpIdKind::Payment)
+                && let Some(path) = look_up.path.replace_payment_placeholder(id)
             {
                 look_up.path = path;
                 look_up.matched = Some(id);
@@ -138,117 +143,129 @@ impl Adapter {
         }
     }
 
-    /// The links that the adapter file itself expects, such as `metadata.order_id`.
-    pub fn default_links(&self) -> Links {
+    /// Returns the provider fields in which the adapter file itself expects our ids, such as `metadata.order_id`.
+    pub fn default_id_field_mappings(&self) -> Links {
         let mut links = Links::default();
-        for column in [LinkColumn::Order, LinkColumn::Payment, LinkColumn::Key] {
-            if let Some(field) = self.main.fields.link(column.target()) {
-                links.set(column, field.dotted());
+        for column in [
+            ChargeLinkColumn::Order,
+            ChargeLinkColumn::Payment,
+            ChargeLinkColumn::Key,
+        ] {
+            if let Some(field) = self.main.fields.merchant_id_field(column.linked_id_kind()) {
+                links.set(column, field.dotted_path());
             }
         }
         links
     }
 
     /// Returns the adapter with the results of a calibration applied.
-    pub(super) fn calibrated(&self, report: &CalibrationReport) -> Self {
+    pub(super) fn with_calibration_applied(&self, report: &ProviderCalibrationReport) -> Self {
         let mut adapter = self.clone();
-        for (column, field) in self.default_links().iter() {
+        for (column, field) in self.default_id_field_mappings().iter() {
             if report.misleading_fields.contains(field) {
-                adapter.set_link(column.target(), None);
+                adapter.set_id_field_on_all_objects(column.linked_id_kind(), None);
             }
         }
-        adapter.apply(&report.links);
+        adapter.apply_id_field_mappings(&report.links);
         adapter.used_objects.extend(report.objects.iter().cloned());
         adapter.locations.extend(report.locations.iter().cloned());
-        let misleads = |field: &String| self.is_reference(field);
+        let misleads = |field: &String| self.is_reference_field(field);
         if report.misleading_fields.iter().any(misleads) {
-            adapter.drop_searches_by_payment();
+            adapter.remove_searches_by_payment_id();
         }
         adapter
     }
 
-    /// Removes the searches by our payment's id for a shop that sends another value as its
-    /// reference, if a list by time can take their place. They could find only another customer's charge.
-    fn drop_searches_by_payment(&mut self) {
+    /// Removes the searches by our payment's id for a shop that sends another value as its reference, if a list by time
+    /// can replace them. Such searches could only find another customer's charge.
+    fn remove_searches_by_payment_id(&mut self) {
         let is_listed = self.look_ups.iter().any(|one| one.matched.is_none());
         if is_listed && self.main.fields.reference.is_none() {
             self.look_ups.retain(|one| {
-                one.matched != Some(Id::Payment) || one.consistency == Consistency::Strong
+                one.matched != Some(LookUpIdKind::Payment)
+                    || one.consistency == LookUpConsistency::Strong
             });
         }
     }
 
     /// Returns the adapter for a shop that sends this column as its reference.
-    pub(super) fn with_reference(&self, column: LinkColumn) -> Option<Self> {
+    pub(super) fn with_reference_column(&self, column: ChargeLinkColumn) -> Option<Self> {
         let mut adapter = self.clone();
         adapter
             .links
-            .set(column, self.reference_field.as_ref()?.dotted());
-        adapter.apply(&adapter.links.clone());
+            .set(column, self.reference_field.as_ref()?.dotted_path());
+        adapter.apply_id_field_mappings(&adapter.links.clone());
         Some(adapter)
     }
 
-    fn apply(&mut self, links: &Links) {
+    fn apply_id_field_mappings(&mut self, links: &Links) {
         // The reference may equal two of our ids, as where a payment has the id of its order.
-        let of_payment = links.to(LinkTarget::Payment);
-        let holds_payment = of_payment.is_some_and(|(_, field)| self.is_reference(field));
+        let of_payment = links.link_for_id_kind(LinkedIdKind::Payment);
+        let holds_payment = of_payment.is_some_and(|(_, field)| self.is_reference_field(field));
         for (column, field) in links.iter() {
-            if self.is_reference(field) && !holds_payment {
-                self.use_as_reference(column.target());
+            if self.is_reference_field(field) && !holds_payment {
+                self.use_id_as_merchant_reference(column.linked_id_kind());
             }
-            let pointer = Pointer::from_dotted(field);
+            let pointer = JsonPointer::from_dotted(field);
             // A link through a field that only a wrapper has is useless unless that wrapper is read.
             let wrappers = self.objects.iter().filter(|object| {
                 object.of_charge.is_some() && self.wrapper_fields.contains(&pointer)
             });
             let names: Vec<String> = wrappers.map(|object| object.name.clone()).collect();
             self.used_objects.extend(names);
-            if pointer.is_within(PARENT) {
-                self.used_objects.insert(PARENT.to_owned());
+            if pointer.starts_with_member(PARENT_JSON_FIELD) {
+                self.used_objects.insert(PARENT_JSON_FIELD.to_owned());
             }
-            self.set_link(column.target(), Some(&pointer));
+            self.set_id_field_on_all_objects(column.linked_id_kind(), Some(&pointer));
             self.links.set(column, field);
         }
         // Often only the first search is sent, so the searches by a known link go first. Other look-ups keep their places.
         let links = &self.links;
-        let is_search = |look_up: &LookUp| look_up.consistency == Consistency::Search;
+        let is_search = |look_up: &LookUp| look_up.consistency == LookUpConsistency::Search;
         for searches in self
             .look_ups
             .chunk_by_mut(|one, next| is_search(one) && is_search(next))
         {
             searches.sort_by_key(|search| {
-                let target = search.matched.and_then(Id::link_target);
-                target.and_then(|target| links.to(target)).is_none()
+                let target = search.matched.and_then(LookUpIdKind::merchant_id_kind);
+                target
+                    .and_then(|target| links.link_for_id_kind(target))
+                    .is_none()
             });
         }
     }
 
-    fn set_link(&mut self, target: LinkTarget, field: Option<&Pointer>) {
+    fn set_id_field_on_all_objects(&mut self, target: LinkedIdKind, field: Option<&JsonPointer>) {
         for object in self.objects.iter_mut().chain([&mut self.main]) {
-            let own = field.map(|field| object.counterpart(field).clone());
-            object.fields.set_link(target, own);
+            let own = field.map(|field| object.equivalent_of_charge_field(field).clone());
+            object.fields.set_merchant_id_field(target, own);
         }
     }
 }
 
-fn one_of_columns() -> String {
-    let columns = LinkColumn::VARIANTS.iter().map(ToString::to_string);
+fn describe_mappable_id_columns() -> String {
+    let columns = ChargeLinkColumn::VARIANTS.iter().map(ToString::to_string);
     format!("one of: {}", columns.collect::<Vec<_>>().join(", "))
 }
 
-fn read_links(mut section: Section<'_>) -> Links {
+fn parse_id_field_mappings(mut section: Section<'_>) -> Links {
     let mut links = Links::default();
     let expected = "the provider's field in quotes, such as \"metadata.order_id\"";
-    for (name, field) in section.rest(expected, |value| value.as_str().map(str::to_owned)) {
+    for (name, field) in
+        section.read_remaining_values(expected, |value| value.as_str().map(str::to_owned))
+    {
         let place = name.span();
-        let Ok(column) = name.get_ref().parse::<LinkColumn>() else {
-            section.wrong(&place, format!("a link must be {}", one_of_columns()));
+        let Ok(column) = name.get_ref().parse::<ChargeLinkColumn>() else {
+            section.report_error(
+                &place,
+                format!("a link must be {}", describe_mappable_id_columns()),
+            );
             continue;
         };
         if field.split('.').any(str::is_empty) || field.starts_with('/') {
-            section.wrong(&place, format!("`{column}` must be {expected}"));
-        } else if let Some((other, _)) = links.to(column.target()) {
-            section.wrong(
+            section.report_error(&place, format!("`{column}` must be {expected}"));
+        } else if let Some((other, _)) = links.link_for_id_kind(column.linked_id_kind()) {
+            section.report_error(
                 &place,
                 format!("give either `{other}` or `{column}`, not both"),
             );

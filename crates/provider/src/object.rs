@@ -10,138 +10,140 @@ use strum::VariantArray as _;
 
 use payments::evidence::Class;
 use payments::ids::ProviderRef;
-use payments::links::LinkTarget;
+use payments::links::LinkedIdKind;
 
-use super::adapter::{CompoundState, NoSuchObject, Paging};
-use super::condition::Condition;
-use super::dashboard::Dashboard;
-use super::json::{Json, Pointer};
-use super::refund_list::RefundList;
-use super::template::Template;
+use super::adapter::{MultiFieldStatusRule, NotFoundPattern, Paging};
+use super::condition::JsonFieldCondition;
+use super::dashboard::DashboardUrls;
+use super::json::{Json, JsonPointer};
+use super::refund_list::RefundListSettings;
+use super::template::RequestPathTemplate;
 
-/// The objects that the adapter reads for the refunds and the disputes of a charge.
-pub const REFUND: &str = "refund";
-pub const DISPUTE: &str = "dispute";
+/// The name of the object kind that the adapter reads for the refunds of a charge. `DISPUTE_OBJECT_NAME` names the one
+/// for its disputes.
+pub const REFUND_OBJECT_NAME: &str = "refund";
+pub const DISPUTE_OBJECT_NAME: &str = "dispute";
 
-/// The JSON field under which a charge has the object that it belongs to.
-pub const PARENT: &str = "parent";
+/// The JSON field under which a charge's parent object is added to the charge.
+pub const PARENT_JSON_FIELD: &str = "parent";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ObjectKind {
-    /// Empty for the adapter's main object.
+pub struct ProviderObjectKind {
+    /// The name of this kind of object. It is empty for the adapter's main object.
     pub name: String,
-    /// The prefixes of its ids. The main object takes every id that no other object claims.
+    /// The id prefixes of this kind of object. The main object takes every id that matches no other object's prefixes.
     pub prefixes: Vec<String>,
-    pub role: ObjectRole,
-    pub fields: Fields,
+    pub role: ProviderObjectRole,
+    pub fields: ObjectFieldPointers,
     /// States that several fields determine together. The first that holds takes precedence over
     /// the status.
-    pub states: Vec<CompoundState>,
-    /// The class of each status. Any other status is unrecognised and never final.
+    pub states: Vec<MultiFieldStatusRule>,
+    /// Maps each provider status to its class, such as succeeded or pending. Any other status is unrecognised and never
+    /// final.
     pub words: BTreeMap<String, Class>,
     /// Lists the objects of this kind that refer to a given charge.
-    pub of_charge: Option<RelatedList>,
+    pub of_charge: Option<RelatedObjectsRequest>,
     /// Lists the disputes of an object of this kind.
-    pub disputes: Option<RelatedList>,
-    pub follow_up: Option<FollowUp>,
-    pub refund_list: Option<RefundList>,
-    /// The ways from a checkout to its payments. The first that gives a usable response is taken.
-    pub payments: Vec<PaymentsRoute>,
-    pub parent: Option<Parent>,
-    pub dashboard: Option<Dashboard>,
-    /// Each link field of the main object, with the field that holds the same value in this one.
-    pub counterparts: Vec<(Pointer, Pointer)>,
+    pub disputes: Option<RelatedObjectsRequest>,
+    pub follow_up: Option<RefundOrDisputeLookUp>,
+    pub refund_list: Option<RefundListSettings>,
+    /// The ways to get the payments of a hosted checkout. The first that gives a usable response is used.
+    pub payments: Vec<CheckoutPaymentsSource>,
+    pub parent: Option<ParentObjectLookUp>,
+    pub dashboard: Option<DashboardUrls>,
+    /// Pairs each field of the main object that holds one of our ids with the field that holds the same value in this
+    /// kind of object.
+    pub counterparts: Vec<(JsonPointer, JsonPointer)>,
 }
 
-/// One way from a checkout, such as an order or a payment link, to its payments.
+/// One way to get the payments of a hosted checkout, such as an order or a payment link.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PaymentsRoute {
-    /// The condition on the checkout under which this way is taken.
-    pub when: Option<Condition>,
+pub struct CheckoutPaymentsSource {
+    /// The condition that a checkout must meet for its payments to be read in this way.
+    pub when: Option<JsonFieldCondition>,
     /// The request for the payments. Without it, the checkout's own response has them.
-    pub path: Option<Template>,
-    /// The checkout's field with the value to send, if it is not its id.
-    pub id: Option<Pointer>,
+    pub path: Option<RequestPathTemplate>,
+    /// The checkout's field with the value to send, if that value is not the checkout's id.
+    pub id: Option<JsonPointer>,
     /// The condition that a usable response meets.
-    pub success: Option<Condition>,
-    pub payments: Payments,
+    pub success: Option<JsonFieldCondition>,
+    pub payments: CheckoutPaymentsForm,
 }
 
 /// The form in which a response has the payments of a checkout.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Payments {
-    /// A list of main objects.
-    Whole(Pointer),
-    /// Their ids, at a pointer with `*`.
-    Ids(Pointer),
+pub enum CheckoutPaymentsForm {
+    /// The response has the checkout's payments as a list of full charge objects.
+    Whole(JsonPointer),
+    /// The ids of the payments, at a pointer that contains `*`.
+    Ids(JsonPointer),
 }
 
-/// An object that a charge names, and that is read only where the charge itself is not enough.
+/// The request for a charge's parent object, which is fetched only if the charge itself does not show enough.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Parent {
+pub struct ParentObjectLookUp {
     /// The charge's field with the parent's id.
-    pub id: Pointer,
-    pub path: Template,
-    /// The list by time, which saves a request for each of many charges.
-    pub list: Option<ParentList>,
+    pub id: JsonPointer,
+    pub path: RequestPathTemplate,
+    /// The list of parents by time, which avoids one request per charge when there are many charges.
+    pub list: Option<ParentObjectListRequest>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ParentList {
-    pub path: Template,
-    pub items: Pointer,
+pub struct ParentObjectListRequest {
+    pub path: RequestPathTemplate,
+    pub items: JsonPointer,
     pub paging: Paging,
 }
 
-/// The request for the whole of an entry that a follow-up lists in short.
+/// The request that fetches the full object for an abridged item in a list of refunds or disputes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct EntryRequest {
-    pub id: Pointer,
-    pub path: Template,
+pub struct FullRefundOrDisputeRequest {
+    pub id: JsonPointer,
+    pub path: RequestPathTemplate,
 }
 
-/// A second request without which a successful charge is not fully known. It returns a list.
+/// A second request that lists refunds or disputes, without which a successful charge is not fully known.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FollowUp {
-    pub path: Template,
+pub struct RefundOrDisputeLookUp {
+    pub path: RequestPathTemplate,
     /// The field with the id to send, if it is not the object's own.
-    pub id: Option<Pointer>,
-    pub items: Pointer,
-    /// The field in which each item repeats that id.
-    pub refers_to: Option<Pointer>,
-    pub topic: Topic,
-    pub extent: Extent,
-    pub entry: Option<EntryRequest>,
+    pub id: Option<JsonPointer>,
+    pub items: JsonPointer,
+    /// The field in which each item names the id of the charge that it belongs to.
+    pub refers_to: Option<JsonPointer>,
+    pub topic: RefundsOrDisputes,
+    pub extent: RefundOrDisputeListScope,
+    pub entry: Option<FullRefundOrDisputeRequest>,
     /// The condition for a dispute that is over and has left the money with the merchant.
-    pub won: Option<Condition>,
+    pub won: Option<JsonFieldCondition>,
     /// The condition for a dispute that has returned the money to the customer.
-    pub lost: Option<Condition>,
+    pub lost: Option<JsonFieldCondition>,
 }
 
-impl FollowUp {
-    /// Returns the id of the charge that an entry of the list belongs to.
-    pub fn charge_of<'j>(&self, entry: &'j Json) -> Option<&'j str> {
-        entry.at(self.refers_to.as_ref()?)?.scalar()
+impl RefundOrDisputeLookUp {
+    /// Returns the id of the charge that a listed refund or dispute belongs to.
+    pub fn charge_id_of_refund_or_dispute<'j>(&self, entry: &'j Json) -> Option<&'j str> {
+        entry.value_at(self.refers_to.as_ref()?)?.scalar_text()
     }
 }
 
-/// Whether a follow-up's list covers one charge or the whole account.
+/// Whether a list of refunds or disputes covers one charge or the whole provider account.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Extent {
-    /// The list has one charge's entries, on one page. `more` is the field that indicates further
-    /// pages.
-    Charge { more: Option<Pointer> },
-    /// The list has the whole account's entries, because the provider has no filter by charge.
+pub enum RefundOrDisputeListScope {
+    /// The list has one charge's refunds or disputes, on one page. `more` is the field that indicates further pages.
+    Charge { more: Option<JsonPointer> },
+    /// The list has the whole account's refunds or disputes, because the provider has no filter by charge.
     Account {
         paging: Paging,
         /// The responses that stand for an empty list.
-        empty: Vec<NoSuchObject>,
+        empty: Vec<NotFoundPattern>,
     },
 }
 
-/// The content of a follow-up, which decides what its failure means.
+/// Whether a charge's second request lists refunds or disputes, which decides what its failure means.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Topic {
+pub enum RefundsOrDisputes {
     /// If the refunds cannot be read, the charge is not used as evidence.
     #[default]
     Refunds,
@@ -150,7 +152,7 @@ pub enum Topic {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum ObjectRole {
+pub enum ProviderObjectRole {
     /// The object reports what happened to the money.
     #[default]
     Charge,
@@ -159,102 +161,104 @@ pub enum ObjectRole {
     Wrapper,
 }
 
-/// A short list that belongs to one charge. Only its first page is read.
+/// The request for a short list of provider objects that belong to one charge. Only its first page is read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RelatedList {
-    pub path: Template,
-    pub items: Pointer,
+pub struct RelatedObjectsRequest {
+    pub path: RequestPathTemplate,
+    pub items: JsonPointer,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Fields {
+pub struct ObjectFieldPointers {
     /// The id fields. The first that has a value is the charge's main id, and the last is the
     /// object's own id.
-    pub provider_ref: Vec<Pointer>,
+    pub provider_ref: Vec<JsonPointer>,
     /// The value that stands for "no id yet". The first alias then names the charge.
     pub placeholder_id: Option<String>,
     /// The provider's other ids for the same charge. Reports and our database may use one of them.
-    pub aliases: Vec<Pointer>,
+    pub aliases: Vec<JsonPointer>,
     /// The ids of the checkout that the charge belongs to. Other charges may have them too.
-    pub checkout: Vec<Pointer>,
+    pub checkout: Vec<JsonPointer>,
     /// The id that the provider's refund call takes.
-    pub refund_by: Option<Pointer>,
-    pub location: Option<Pointer>,
+    pub refund_by: Option<JsonPointer>,
+    pub location: Option<JsonPointer>,
     /// Our payment's id, as it was sent to the provider.
-    pub reference: Option<Pointer>,
+    pub reference: Option<JsonPointer>,
     /// Our order's id, as it was sent to the provider.
-    pub order: Option<Pointer>,
-    pub provider_key: Option<Pointer>,
-    /// Only a wrapper may lack a status or an amount.
-    pub status: Option<Pointer>,
+    pub order: Option<JsonPointer>,
+    pub provider_key: Option<JsonPointer>,
+    /// The field with the object's status. Only a wrapper object, such as a Checkout Session, may lack a status or an
+    /// amount.
+    pub status: Option<JsonPointer>,
     /// The provider's decline code.
-    pub reason: Option<Pointer>,
-    pub amount: Option<Pointer>,
+    pub reason: Option<JsonPointer>,
+    pub amount: Option<JsonPointer>,
     /// Parts of the price that `amount` leaves out, such as shipping.
-    pub added: Vec<Pointer>,
+    pub added: Vec<JsonPointer>,
     /// The amount that was asked for, where `amount` may include a fee that the customer paid.
-    pub price: Vec<Pointer>,
+    pub price: Vec<JsonPointer>,
     /// The provider's fee, which is the most that a customer can have paid on top of the price.
-    pub fee: Vec<Pointer>,
-    pub captured: Option<Pointer>,
+    pub fee: Vec<JsonPointer>,
+    pub captured: Option<JsonPointer>,
     /// The captured amount, in a field that also has a value while nothing is captured.
-    pub paid: Option<Pointer>,
-    pub refunded: Option<Pointer>,
+    pub paid: Option<JsonPointer>,
+    pub refunded: Option<JsonPointer>,
     /// The boolean that says that all of the captured amount was refunded.
-    pub refunded_in_full: Option<Pointer>,
-    pub captured_at: Option<Pointer>,
-    pub currency: Option<Pointer>,
+    pub refunded_in_full: Option<JsonPointer>,
+    pub captured_at: Option<JsonPointer>,
+    pub currency: Option<JsonPointer>,
     /// The creation time, in Unix seconds or RFC 3339.
-    pub created: Option<Pointer>,
+    pub created: Option<JsonPointer>,
     /// The time of the last update, where lists select by it.
-    pub updated: Option<Pointer>,
-    /// The mode: `true` or `"live"`, `false` or `"test"`.
-    pub live: Option<Pointer>,
-    pub customer: Option<Pointer>,
-    pub card: Option<Pointer>,
-    pub paid_at: Option<Pointer>,
-    pub hold_expires: Option<Pointer>,
-    /// The list of its refunds.
-    pub refunds: Option<Pointer>,
+    pub updated: Option<JsonPointer>,
+    /// The field that tells live from test mode: `true` or `"live"`, `false` or `"test"`.
+    pub live: Option<JsonPointer>,
+    pub customer: Option<JsonPointer>,
+    pub card: Option<JsonPointer>,
+    pub paid_at: Option<JsonPointer>,
+    pub hold_expires: Option<JsonPointer>,
+    /// The field with the list of the charge's refunds.
+    pub refunds: Option<JsonPointer>,
 }
 
-impl Fields {
-    pub fn link(&self, target: LinkTarget) -> Option<&Pointer> {
+impl ObjectFieldPointers {
+    pub fn merchant_id_field(&self, target: LinkedIdKind) -> Option<&JsonPointer> {
         match target {
-            LinkTarget::Order => self.order.as_ref(),
-            LinkTarget::Payment => self.reference.as_ref(),
-            LinkTarget::Key => self.provider_key.as_ref(),
+            LinkedIdKind::Order => self.order.as_ref(),
+            LinkedIdKind::Payment => self.reference.as_ref(),
+            LinkedIdKind::Key => self.provider_key.as_ref(),
         }
     }
 
-    pub fn set_link(&mut self, target: LinkTarget, field: Option<Pointer>) {
+    pub fn set_merchant_id_field(&mut self, target: LinkedIdKind, field: Option<JsonPointer>) {
         match target {
-            LinkTarget::Order => self.order = field,
-            LinkTarget::Payment => self.reference = field,
-            LinkTarget::Key => self.provider_key = field,
+            LinkedIdKind::Order => self.order = field,
+            LinkedIdKind::Payment => self.reference = field,
+            LinkedIdKind::Key => self.provider_key = field,
         }
     }
 }
 
-impl ObjectKind {
-    /// Notes which of its link fields correspond to those of the main object.
-    pub fn pair_with(&mut self, main: &Fields) {
-        let pair = |target: &LinkTarget| {
+impl ProviderObjectKind {
+    /// Records which of this object's fields for our ids correspond to those of the main object, which represents a
+    /// charge.
+    pub fn pair_id_fields_with_charge_object(&mut self, main: &ObjectFieldPointers) {
+        let pair = |target: &LinkedIdKind| {
             Some((
-                main.link(*target)?.clone(),
-                self.fields.link(*target)?.clone(),
+                main.merchant_id_field(*target)?.clone(),
+                self.fields.merchant_id_field(*target)?.clone(),
             ))
         };
-        self.counterparts = LinkTarget::VARIANTS.iter().filter_map(pair).collect();
+        self.counterparts = LinkedIdKind::VARIANTS.iter().filter_map(pair).collect();
     }
 
-    /// Returns this object's place for a field of the main object.
-    pub fn counterpart<'p>(&'p self, field: &'p Pointer) -> &'p Pointer {
+    /// Returns the field of this object that corresponds to a field of the main object.
+    pub fn equivalent_of_charge_field<'p>(&'p self, field: &'p JsonPointer) -> &'p JsonPointer {
         let pair = self.counterparts.iter().find(|(main, _)| main == field);
         pair.map_or(field, |(_, own)| own)
     }
 
-    pub fn claims(&self, id: &ProviderRef) -> bool {
+    pub fn matches_id_prefix(&self, id: &ProviderRef) -> bool {
         self.prefixes
             .iter()
             .any(|prefix| id.as_str().starts_with(prefix))

@@ -1,12 +1,12 @@
 //! Lets a team declare how its provider answers the optional look-ups of an adapter.
 
-use super::adapter::{Adapter, Consistency, Support};
-use super::template::Id;
+use super::adapter::{Adapter, FilterSupport, LookUpConsistency};
+use super::template::LookUpIdKind;
 
 /// A filter for which an adapter may have an optional look-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "snake_case")]
-pub enum Filter {
+pub enum OptionalLookUpFilter {
     Key,
     Order,
 }
@@ -14,7 +14,7 @@ pub enum Filter {
 /// A team's statement about one filter of its provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Guarantee {
+pub enum FilterGuarantee {
     /// Every charge that exists is in the response.
     Strong,
     /// The filter works, but its results may lag.
@@ -28,25 +28,29 @@ pub enum Guarantee {
 #[error(
     "this adapter has no optional look-up by {0}. Remove the line, or set `consistency` in an adapter file of your own"
 )]
-pub struct NotOptional(Filter);
+pub struct NoOptionalLookUp(OptionalLookUpFilter);
 
 impl Adapter {
     /// Applies a team's statement to the optional look-ups that use `filter`.
     ///
     /// Other look-ups cannot be changed, so that a search index that is known to lag never becomes proof.
-    pub fn declare(&mut self, filter: Filter, guarantee: Guarantee) -> Result<(), NotOptional> {
+    pub fn apply_filter_guarantee(
+        &mut self,
+        filter: OptionalLookUpFilter,
+        guarantee: FilterGuarantee,
+    ) -> Result<(), NoOptionalLookUp> {
         let id = match filter {
-            Filter::Key => Id::ProviderKey,
-            Filter::Order => Id::Order,
+            OptionalLookUpFilter::Key => LookUpIdKind::ProviderKey,
+            OptionalLookUpFilter::Order => LookUpIdKind::Order,
         };
         let consistency = match guarantee {
-            Guarantee::Strong => Some(Consistency::Strong),
-            Guarantee::Search => Some(Consistency::Search),
-            Guarantee::Off => None,
+            FilterGuarantee::Strong => Some(LookUpConsistency::Strong),
+            FilterGuarantee::Search => Some(LookUpConsistency::Search),
+            FilterGuarantee::Off => None,
         };
-        let mut result = Err(NotOptional(filter));
+        let mut result = Err(NoOptionalLookUp(filter));
         self.look_ups.retain_mut(|look_up| {
-            if look_up.support != Support::Optional || look_up.matched != Some(id) {
+            if look_up.support != FilterSupport::Optional || look_up.matched != Some(id) {
                 return true;
             }
             result = Ok(());
@@ -54,7 +58,7 @@ impl Adapter {
                 return false;
             };
             look_up.consistency = consistency;
-            look_up.support = Support::Declared;
+            look_up.support = FilterSupport::Declared;
             true
         });
         result

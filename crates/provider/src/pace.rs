@@ -9,26 +9,26 @@ use tokio::time::{Instant, sleep_until};
 
 use payments::fault::step;
 
-/// The longest time that a request waits for its turn.
-const LONGEST_WAIT: Duration = Duration::from_secs(10);
+/// The longest time that a request waits for the rate limiter.
+const MAX_RATE_LIMIT_WAIT: Duration = Duration::from_secs(10);
 
-/// After a 429 the rate is halved. It doubles again after this long without another one.
-const RECOVERY: Duration = Duration::from_secs(30);
+/// The time without a further 429 after which the request rate doubles again. A 429 halves the rate.
+const RATE_RECOVERY_INTERVAL: Duration = Duration::from_secs(30);
 
-const SECOND: Duration = Duration::from_secs(1);
+const ONE_SECOND: Duration = Duration::from_secs(1);
 
 /// The rates and the search syntax that an adapter declares.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Capacity {
+pub struct ProviderRequestCapacity {
     pub requests_per_second: Option<usize>,
     /// A lower rate for look-ups with `consistency = "search"`.
     pub searches_per_second: Option<usize>,
-    pub any_of: Option<AnyOf>,
+    pub any_of: Option<MultiIdSearchSyntax>,
 }
 
 /// The way to search for several ids in one request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct AnyOf {
+pub struct MultiIdSearchSyntax {
     /// The query parameter whose values are joined.
     pub parameter: String,
     pub separator: String,
@@ -36,22 +36,22 @@ pub struct AnyOf {
     pub most: usize,
 }
 
-/// The limits of one provider.
+/// The rate limiters of one provider.
 #[derive(Debug)]
-pub struct Paces {
-    pub requests: Pace,
-    pub searches: Option<Pace>,
+pub struct ProviderRateLimiters {
+    pub requests: RequestRateLimiter,
+    pub searches: Option<RequestRateLimiter>,
 }
 
 /// Allows a number of requests a second, and none during a pause that the provider asked for.
 #[derive(Debug)]
-pub struct Pace {
+pub struct RequestRateLimiter {
     fastest: usize,
-    state: Mutex<PaceState>,
+    state: Mutex<RateLimiterState>,
 }
 
 #[derive(Debug, Default)]
-struct PaceState {
+struct RateLimiterState {
     per_second: usize,
     /// The time at which the rate was last lowered or raised.
     adjusted_at: Option<Instant>,
@@ -60,14 +60,14 @@ struct PaceState {
     quiet_until: Option<Instant>,
 }
 
-/// A request may not start yet.
+/// The rate limiter's reply when a request may not start yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TooSoon {
-    /// The number of seconds until it may start.
+pub struct RateLimitDelay {
+    /// The number of seconds until the request may start.
     pub wait_s: u64,
 }
 
-impl TooSoon {
+impl RateLimitDelay {
     fn until(time: Instant, now: Instant) -> Self {
         let wait_s = time.saturating_duration_since(now).as_secs();
         Self {
@@ -76,27 +76,27 @@ impl TooSoon {
     }
 }
 
-impl Pace {
+impl RequestRateLimiter {
     /// Allows at most `per_second` starts in any one second.
     pub fn new(per_second: usize) -> Self {
         let per_second = per_second.max(1);
         Self {
             fastest: per_second,
-            state: Mutex::new(PaceState {
+            state: Mutex::new(RateLimiterState {
                 per_second,
-                ..PaceState::default()
+                ..RateLimiterState::default()
             }),
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, PaceState> {
+    fn lock_state(&self) -> MutexGuard<'_, RateLimiterState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until the next request may start.
-    pub async fn turn(&self) -> Result<(), TooSoon> {
+    pub async fn wait_for_turn(&self) -> Result<(), RateLimitDelay> {
         let now = Instant::now();
-        let turn = self.reserve(now)?;
+        let turn = self.reserve_start_time(now)?;
         if turn > now {
             step("turn", "", sleep_until(turn)).await;
         }
@@ -104,35 +104,37 @@ impl Pace {
     }
 
     /// Fails during a pause that the provider asked for.
-    pub fn check(&self) -> Result<(), TooSoon> {
+    pub fn ensure_not_paused(&self) -> Result<(), RateLimitDelay> {
         let now = Instant::now();
-        match self.state().quiet_until.filter(|until| *until > now) {
-            Some(until) => Err(TooSoon::until(until, now)),
+        match self.lock_state().quiet_until.filter(|until| *until > now) {
+            Some(until) => Err(RateLimitDelay::until(until, now)),
             None => Ok(()),
         }
     }
 
     /// Pauses all look-ups for the time that the provider asked for.
-    pub fn quiet(&self, seconds: u64) {
+    pub fn pause_requests(&self, seconds: u64) {
         let until = Instant::now().checked_add(Duration::from_secs(seconds));
-        let mut state = self.state();
+        let mut state = self.lock_state();
         state.quiet_until = state.quiet_until.max(until);
     }
 
     /// Halves the rate. Refusals that arrive within one second count as one.
     pub fn slow_down(&self, now: Instant) {
-        let mut state = self.state();
-        if state.adjusted_at.is_none_or(|at| now >= at + SECOND) {
+        let mut state = self.lock_state();
+        if state.adjusted_at.is_none_or(|at| now >= at + ONE_SECOND) {
             state.per_second = (state.per_second / 2).max(self.fastest.min(2));
             state.adjusted_at = Some(now);
         }
     }
 
-    fn reserve(&self, now: Instant) -> Result<Instant, TooSoon> {
-        self.check()?;
-        let mut state = self.state();
+    fn reserve_start_time(&self, now: Instant) -> Result<Instant, RateLimitDelay> {
+        self.ensure_not_paused()?;
+        let mut state = self.lock_state();
         if state.per_second < self.fastest
-            && state.adjusted_at.is_some_and(|at| now >= at + RECOVERY)
+            && state
+                .adjusted_at
+                .is_some_and(|at| now >= at + RATE_RECOVERY_INTERVAL)
         {
             state.per_second = state.per_second.saturating_mul(2).min(self.fastest);
             state.adjusted_at = Some(now);
@@ -141,9 +143,9 @@ impl Pace {
         state.starts.drain(..over);
         let is_full = state.starts.len() == state.per_second;
         let oldest = state.starts.front().filter(|_| is_full);
-        let turn = oldest.map_or(now, |oldest| now.max(*oldest + SECOND));
-        if turn.saturating_duration_since(now) > LONGEST_WAIT {
-            return Err(TooSoon::until(turn, now));
+        let turn = oldest.map_or(now, |oldest| now.max(*oldest + ONE_SECOND));
+        if turn.saturating_duration_since(now) > MAX_RATE_LIMIT_WAIT {
+            return Err(RateLimitDelay::until(turn, now));
         }
         state.starts.push_back(turn);
         Ok(turn)
@@ -154,39 +156,49 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn turns(pace: &Pace, now: Instant, count: usize) -> Vec<u128> {
-        let turn = |_| pace.reserve(now).unwrap().duration_since(now).as_millis();
+    fn turns(pace: &RequestRateLimiter, now: Instant, count: usize) -> Vec<u128> {
+        let turn = |_| {
+            pace.reserve_start_time(now)
+                .unwrap()
+                .duration_since(now)
+                .as_millis()
+        };
         (0..count).map(turn).collect()
     }
 
     #[tokio::test]
     async fn two_a_second_and_no_more() {
         assert_eq!(
-            turns(&Pace::new(2), Instant::now(), 5),
+            turns(&RequestRateLimiter::new(2), Instant::now(), 5),
             [0, 0, 1000, 1000, 2000]
         );
     }
 
     #[tokio::test]
     async fn a_rate_limit_halves_the_rate_until_it_has_recovered() {
-        let pace = Pace::new(4);
+        let pace = RequestRateLimiter::new(4);
         let now = Instant::now();
         pace.slow_down(now);
         assert_eq!(turns(&pace, now, 3), [0, 0, 1000]);
-        assert_eq!(turns(&pace, now + RECOVERY, 5), [0, 0, 0, 0, 1000]);
+        assert_eq!(
+            turns(&pace, now + RATE_RECOVERY_INTERVAL, 5),
+            [0, 0, 0, 0, 1000]
+        );
     }
 
     #[tokio::test]
     async fn a_long_queue_and_a_pause_refuse_a_request() {
-        let pace = Pace::new(1);
+        let pace = RequestRateLimiter::new(1);
         let now = Instant::now();
-        let reserved = (0..100).filter(|_| pace.reserve(now).is_ok()).count();
+        let reserved = (0..100)
+            .filter(|_| pace.reserve_start_time(now).is_ok())
+            .count();
         assert_eq!(reserved, 11);
-        let other = Pace::new(2);
-        other.quiet(30);
+        let other = RequestRateLimiter::new(2);
+        other.pause_requests(30);
         assert!(matches!(
-            other.reserve(Instant::now()),
-            Err(TooSoon { wait_s: 29..=31 })
+            other.reserve_start_time(Instant::now()),
+            Err(RateLimitDelay { wait_s: 29..=31 })
         ));
     }
 }

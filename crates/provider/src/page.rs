@@ -4,44 +4,44 @@ use reqwest::Url;
 
 use payments::query::Window;
 
-use super::adapter::{Adapter, Cursor, LookUp, Paging, Shape, Sorting};
-use super::json::{Json, Pointer};
-use super::object::PARENT;
+use super::adapter::{Adapter, Cursor, LookUp, LookUpResponseShape, Paging, TimeListFiltering};
+use super::json::{Json, JsonPointer};
+use super::object::PARENT_JSON_FIELD;
 use super::read::{self, Charge};
-use super::template::encoded;
+use super::template::percent_encoded;
 
-const NO_LIST: &str = "the response has no list where the adapter expects one";
+const MISSING_LIST_MESSAGE: &str = "the response has no list where the adapter expects one";
 
 #[derive(Debug, Default)]
-pub struct Page {
+pub struct ParsedChargePage {
     pub charges: Vec<Charge>,
-    /// The number of entries that the provider counts, including those that were left out.
+    /// The number of items on the page as the provider counts them, including those that we left out.
     count: usize,
     last_id: Option<String>,
     /// Whether a list that is sorted by time has reached the time before the requested period.
     is_past_period: bool,
 }
 
-impl Page {
+impl ParsedChargePage {
     /// Reads a response of a list. `window` is the requested period of a list by time.
-    pub fn read(
+    pub fn from_response(
         adapter: &Adapter,
         look_up: &LookUp,
         json: &Json,
         window: Option<Window>,
     ) -> Result<Self, String> {
-        let Shape::List { items, .. } = &look_up.shape else {
+        let LookUpResponseShape::List { items, .. } = &look_up.shape else {
             return Err("this look-up returns one charge, not a list".to_owned());
         };
-        let object = adapter.object(&look_up.object);
-        let (outer, inner) = items.split_at_star();
-        let entries = list(json, &outer)?;
+        let object = adapter.object_kind_by_name(&look_up.object);
+        let (outer, inner) = items.split_at_wildcard();
+        let entries = json_list_at(json, &outer)?;
         let mut page = Self {
             count: entries.len(),
             ..Self::default()
         };
         let mut add = |item: &Json| {
-            let charge = read::charge(adapter, object, item);
+            let charge = read::parse_charge(adapter, object, item);
             page.last_id = charge.own_id.as_ref().map(ToString::to_string);
             if look_up.only.as_ref().is_none_or(|only| only.holds(item)) {
                 page.charges.push(charge);
@@ -52,30 +52,36 @@ impl Page {
                 add(entry);
                 continue;
             };
-            for item in list(entry, inner)? {
-                add(&item.clone().with_member(PARENT, entry.clone()));
+            for item in json_list_at(entry, inner)? {
+                add(&item
+                    .clone()
+                    .with_object_member(PARENT_JSON_FIELD, entry.clone()));
             }
         }
-        if let Some(window) = window.filter(|_| look_up.sorting != Sorting::Filtered) {
-            page.keep_period(window, look_up.sorting)?;
+        if let Some(window) = window.filter(|_| look_up.sorting != TimeListFiltering::Filtered) {
+            page.retain_charges_in_period(window, look_up.sorting)?;
         }
         Ok(page)
     }
 
-    /// A page of entries that are not charges. It serves only to find the next page.
-    pub fn of_length(count: usize) -> Self {
+    /// Creates a page whose items are not charges. It serves only to find the next page.
+    pub fn from_item_count(count: usize) -> Self {
         Self {
             count,
             ..Self::default()
         }
     }
 
-    /// Applies the period on our side, for a provider that has no filter by time.
-    fn keep_period(&mut self, window: Window, sorting: Sorting) -> Result<(), String> {
+    /// Keeps only the charges within the period, for a provider that has no filter by time.
+    fn retain_charges_in_period(
+        &mut self,
+        window: Window,
+        sorting: TimeListFiltering,
+    ) -> Result<(), String> {
         let second = |charge: &Charge| charge.created_at.map(|at| at.timestamp());
         let newest = self.charges.first().and_then(second);
         let oldest = self.charges.last().and_then(second);
-        let is_sorted = sorting == Sorting::NewestFirst;
+        let is_sorted = sorting == TimeListFiltering::NewestFirst;
         if is_sorted && newest < oldest {
             return Err("the list does not begin with the newest charge".to_owned());
         }
@@ -97,7 +103,7 @@ impl Page {
             return Ok(None);
         }
         if let Some(more) = &paging.more {
-            let Some(Json::Truth(has_more)) = json.at(more) else {
+            let Some(Json::Truth(has_more)) = json.value_at(more) else {
                 return Err("the response does not say whether the list has more pages".to_owned());
             };
             if !has_more {
@@ -111,16 +117,16 @@ impl Page {
             Cursor::LastRef => self.last_id.clone(),
             Cursor::At(pointer) => cursor_at(json, pointer)?.map(str::to_owned),
             Cursor::InLink(pointer) => cursor_at(json, pointer)?
-                .map(|link| parameter_of(link, &paging.parameter))
+                .map(|link| next_page_url_parameter(link, &paging.parameter))
                 .transpose()?,
             Cursor::Offset => {
                 let read = current.unwrap_or(0).saturating_add(count);
-                has_more(json, paging, read, count)?.then(|| read.to_string())
+                numbered_list_has_more(json, paging, read, count)?.then(|| read.to_string())
             }
             Cursor::Page { first } => {
                 let next = current.unwrap_or(*first).saturating_add(1);
                 let read = next.saturating_sub(*first);
-                has_more(json, paging, read, count)?.then(|| next.to_string())
+                numbered_list_has_more(json, paging, read, count)?.then(|| next.to_string())
             }
         };
         match (cursor, &paging.more) {
@@ -133,33 +139,33 @@ impl Page {
 }
 
 /// Returns the request for the page that `cursor` selects.
-pub fn target_with_cursor(target: &str, paging: &Paging, cursor: &str) -> String {
+pub fn request_path_with_cursor(target: &str, paging: &Paging, cursor: &str) -> String {
     let separator = if target.contains('?') { '&' } else { '?' };
     format!(
         "{target}{separator}{}={}",
         paging.parameter,
-        encoded(cursor)
+        percent_encoded(cursor)
     )
 }
 
-pub fn list<'j>(json: &'j Json, at: &Pointer) -> Result<&'j [Json], String> {
-    let Some(Json::List(items)) = json.at(at) else {
-        return Err(NO_LIST.to_owned());
+pub fn json_list_at<'j>(json: &'j Json, at: &JsonPointer) -> Result<&'j [Json], String> {
+    let Some(Json::List(items)) = json.value_at(at) else {
+        return Err(MISSING_LIST_MESSAGE.to_owned());
     };
     Ok(items)
 }
 
-fn cursor_at<'j>(json: &'j Json, at: &Pointer) -> Result<Option<&'j str>, String> {
-    let Some(value) = json.at(at) else {
+fn cursor_at<'j>(json: &'j Json, at: &JsonPointer) -> Result<Option<&'j str>, String> {
+    let Some(value) = json.value_at(at) else {
         return Ok(None);
     };
-    let text = value.scalar();
+    let text = value.scalar_text();
     let text = text.ok_or("the page cursor in the response is not a string")?;
     Ok(Some(text).filter(|text| !text.is_empty()))
 }
 
 /// Takes one parameter from the address of the next page. The address itself is never requested.
-fn parameter_of(link: &str, name: &str) -> Result<String, String> {
+fn next_page_url_parameter(link: &str, name: &str) -> Result<String, String> {
     let url = Url::parse("https://provider.invalid").and_then(|base| base.join(link));
     let value = url.ok().and_then(|url| {
         let mut pairs = url.query_pairs();
@@ -169,12 +175,17 @@ fn parameter_of(link: &str, name: &str) -> Result<String, String> {
 }
 
 /// Whether a numbered list goes on. `read` counts the items or pages so far, and `count` the items of this page.
-fn has_more(json: &Json, paging: &Paging, read: u64, count: u64) -> Result<bool, String> {
+fn numbered_list_has_more(
+    json: &Json,
+    paging: &Paging,
+    read: u64,
+    count: u64,
+) -> Result<bool, String> {
     let Some(total) = &paging.total else {
         let full = paging.size.filter(|_| paging.more.is_none());
         return Ok(count >= full.unwrap_or(1).max(1));
     };
-    let total = json.at(total).and_then(Json::scalar);
+    let total = json.value_at(total).and_then(Json::scalar_text);
     let total = total.and_then(|total| total.parse::<u64>().ok());
     let total = total.ok_or("the response does not say how long the list is")?;
     if count == 0 && read < total {

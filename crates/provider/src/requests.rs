@@ -1,21 +1,23 @@
 //! Lists every request that an adapter can cause, for `unstuck doctor`.
 
 use super::adapter::Adapter;
-use super::auth::Scheme;
-use super::fixed::StatusQuery;
-use super::template::Template;
+use super::auth::ProviderAuthScheme;
+use super::fixed::SignedStatusQuery;
+use super::template::RequestPathTemplate;
 
 impl Adapter {
     /// Returns the method and the path of each request once. A list may also get its paging parameter.
-    pub fn requests(&self) -> Vec<String> {
+    pub fn possible_requests(&self) -> Vec<String> {
         let mut requests = Vec::new();
-        match self.scheme() {
-            Scheme::Signed(query) => {
+        match self.auth_scheme() {
+            ProviderAuthScheme::Signed(query) => {
                 let ids = self.look_ups.iter().map(|look_up| &look_up.path);
-                return ids.map(|id| describe_status(query, id)).collect();
+                return ids.map(|id| describe_status_query(query, id)).collect();
             }
-            Scheme::Login(login) => requests.push(format!("POST {} (login)", login.path())),
-            Scheme::Header | Scheme::Basic => {}
+            ProviderAuthScheme::Login(login) => {
+                requests.push(format!("POST {} (login)", login.path()));
+            }
+            ProviderAuthScheme::Header | ProviderAuthScheme::Basic => {}
         }
         let lists = self
             .look_ups
@@ -25,7 +27,7 @@ impl Adapter {
         let objects = std::iter::once(&self.main).chain(&self.objects);
         let of_objects = objects.flat_map(|object| {
             let related = object.of_charge.iter().chain(&object.disputes);
-            let mut paths: Vec<&Template> = related.map(|list| &list.path).collect();
+            let mut paths: Vec<&RequestPathTemplate> = related.map(|list| &list.path).collect();
             if let Some(follow_up) = &object.follow_up {
                 paths.push(&follow_up.path);
                 paths.extend(follow_up.entry.iter().map(|entry| &entry.path));
@@ -49,6 +51,9 @@ impl Adapter {
 }
 
 /// Names a status query without its body, which holds a signature.
-pub fn describe_status(query: StatusQuery, reference: impl std::fmt::Display) -> String {
+pub fn describe_status_query(
+    query: SignedStatusQuery,
+    reference: impl std::fmt::Display,
+) -> String {
     format!("POST {} (status of {reference})", query.path())
 }

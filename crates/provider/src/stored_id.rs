@@ -1,35 +1,38 @@
 //! Explains why a provider does not know a stored id, where the key and the account are not the reason.
 
-use payments::evidence::{LookupOutcome, LookupStep, UnknownId};
+use payments::evidence::{LookupOutcome, LookupStep, UnknownIdReason};
 use payments::ids::ProviderRef;
 use payments::query::Query;
 
 use super::adapter::{Adapter, LookUp};
-use super::template::Id;
+use super::template::LookUpIdKind;
 
 impl Adapter {
     /// Returns the kind of object that an id names, if `[other_ids]` has its prefix.
-    pub(super) fn other_kind(&self, id: &ProviderRef) -> Option<&str> {
+    pub(super) fn unsupported_object_kind(&self, id: &ProviderRef) -> Option<&str> {
         let mut kinds = self.other_ids.iter();
         let (_, kind) = kinds.rfind(|(prefix, _)| id.as_str().starts_with(*prefix))?;
-        self.object_of(id).name.is_empty().then_some(kind)
+        self.object_kind_for_id(id).name.is_empty().then_some(kind)
     }
 
     /// Whether an id has the form of those that a look-up takes.
-    fn fits(&self, look_up: &LookUp, id: &ProviderRef) -> bool {
-        let object = self.object(&look_up.object);
-        look_up.matched == Some(Id::ProviderRef)
-            && (object.prefixes.is_empty() || object.claims(id))
-            && look_up.values.accept(id.as_str())
+    fn look_up_accepts_id(&self, look_up: &LookUp, id: &ProviderRef) -> bool {
+        let object = self.object_kind_by_name(&look_up.object);
+        look_up.matched == Some(LookUpIdKind::ProviderRef)
+            && (object.prefixes.is_empty() || object.matches_id_prefix(id))
+            && look_up.values.accepts_value(id.as_str())
     }
 
     /// Returns sentences that name the kind of an id, if no look-up is meant for that kind.
-    pub fn unsupported_id(&self, id: &ProviderRef) -> Option<String> {
+    pub fn explain_unsupported_id(&self, id: &ProviderRef) -> Option<String> {
         let name = &self.name;
-        let fits = self.look_ups.iter().any(|look_up| self.fits(look_up, id));
-        let what = match self.other_kind(id) {
+        let fits = self
+            .look_ups
+            .iter()
+            .any(|look_up| self.look_up_accepts_id(look_up, id));
+        let what = match self.unsupported_object_kind(id) {
             Some(kind) => format!("is the id of {kind}, which unstuck cannot look up at {name}"),
-            None if fits || !self.asks_by_id() => return None,
+            None if fits || !self.has_look_up_by_id() => return None,
             None => format!("is not a kind of id that unstuck can look up at {name}"),
         };
         Some(format!(
@@ -39,8 +42,8 @@ impl Adapter {
     }
 }
 
-/// Adds the reason to the steps of a look-up that did not find the stored id.
-pub fn explain(
+/// If a provider look-up did not find the stored charge id, adds the reason to its request trace.
+pub fn explain_unknown_stored_id(
     adapter: &Adapter,
     query: &Query,
     outcome: &mut LookupOutcome,
@@ -51,15 +54,15 @@ pub fn explain(
     };
     match outcome {
         LookupOutcome::Found { observed, .. } => {
-            if adapter.other_kind(id).is_some() {
+            if adapter.unsupported_object_kind(id).is_some() {
                 // Our own id on a charge shows that the stored id stands for that charge.
                 for hit in observed.iter_mut() {
-                    if hit.has_own_id_of(query) && !hit.is(id) {
+                    if hit.matches_queried_ids(query) && !hit.is_known_by_id(id) {
                         hit.aliases.push(id.clone());
                     }
                 }
             }
-            if observed.iter().any(|hit| hit.is(id)) {
+            if observed.iter().any(|hit| hit.is_known_by_id(id)) {
                 return;
             }
         }
@@ -68,11 +71,13 @@ pub fn explain(
     }
     let hidden = |why: &String| {
         let name = &adapter.name;
-        UnknownId::HiddenIfUnpaid(format!(
+        UnknownIdReason::HiddenIfUnpaid(format!(
             "{name} does not know {id}, which our database stores. {why}"
         ))
     };
-    let reason = adapter.unsupported_id(id).map(UnknownId::OtherKind);
+    let reason = adapter
+        .explain_unsupported_id(id)
+        .map(UnknownIdReason::OtherKind);
     let reason = reason.or_else(|| adapter.caveats.unknown_id.as_ref().map(hidden));
     steps.extend(reason.map(LookupStep::from));
 }

@@ -5,16 +5,16 @@ use std::fmt;
 use chrono::SecondsFormat;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 
-use payments::links::LinkTarget;
+use payments::links::LinkedIdKind;
 use payments::query::{Query, Window};
 
 use super::adapter::KeyEncoding;
-use super::fixed::PlainId;
+use super::fixed::InjectionSafeId;
 
 /// An id of the record that a look-up can ask by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Id {
+pub enum LookUpIdKind {
     /// The provider's own id for the charge.
     ProviderRef,
     ProviderKey,
@@ -22,7 +22,7 @@ pub enum Id {
     Order,
 }
 
-impl Id {
+impl LookUpIdKind {
     pub const ALL: [Self; 4] = [
         Self::ProviderRef,
         Self::ProviderKey,
@@ -35,29 +35,32 @@ impl Id {
         self.into()
     }
 
-    pub fn link_target(self) -> Option<LinkTarget> {
+    pub fn merchant_id_kind(self) -> Option<LinkedIdKind> {
         match self {
             Self::ProviderRef => None,
-            Self::ProviderKey => Some(LinkTarget::Key),
-            Self::Payment => Some(LinkTarget::Payment),
-            Self::Order => Some(LinkTarget::Order),
+            Self::ProviderKey => Some(LinkedIdKind::Key),
+            Self::Payment => Some(LinkedIdKind::Payment),
+            Self::Order => Some(LinkedIdKind::Order),
         }
     }
 
-    /// Returns the record's value for this id, as it was sent to the provider.
-    pub fn value(self, query: &Query, encoding: KeyEncoding) -> Option<String> {
+    /// Returns the payment's value for this kind of id, as it was sent to the provider.
+    pub fn id_value_of_payment(self, query: &Query, encoding: KeyEncoding) -> Option<String> {
         match self {
             Self::ProviderRef => query.provider_ref.as_ref().map(|id| id.as_str().to_owned()),
-            Self::ProviderKey => query.provider_key.as_ref().map(|id| encoding.sent(id)),
+            Self::ProviderKey => query
+                .provider_key
+                .as_ref()
+                .map(|id| encoding.encode_key(id)),
             Self::Payment => query.payment.as_ref().map(|id| id.as_str().to_owned()),
             Self::Order => query.order.as_ref().map(|id| id.as_str().to_owned()),
         }
     }
 }
 
-/// The values that a look-up accepts.
+/// The characters that an id may contain to be sent in a provider look-up.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Values {
+pub enum AllowedIdCharacters {
     /// Any value. Percent-encoding is enough.
     #[default]
     Any,
@@ -72,8 +75,8 @@ pub enum Values {
     Signed,
 }
 
-impl Values {
-    pub fn accept(self, value: &str) -> bool {
+impl AllowedIdCharacters {
+    pub fn accepts_value(self, value: &str) -> bool {
         match self {
             Self::Any => true,
             Self::Plain => value
@@ -81,70 +84,90 @@ impl Values {
                 .all(|c| c.is_ascii_alphanumeric() || "-_.:/@+=~".contains(c)),
             Self::Digits => value.bytes().all(|byte| byte.is_ascii_digit()),
             Self::Hex => value.bytes().all(|b| b.is_ascii_hexdigit() || b == b'-'),
-            Self::Signed => PlainId::new(value).is_some(),
+            Self::Signed => InjectionSafeId::new(value).is_some(),
         }
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Piece {
+enum TemplatePiece {
     Literal(String),
-    Id(Id),
-    Time(Edge, Form),
+    Id(LookUpIdKind),
+    Time(PeriodBoundary, ProviderTimeFormat),
     /// The name of the metadata entry that holds the id.
     MetadataName,
 }
 
 /// One end of the requested period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Edge {
+enum PeriodBoundary {
     From,
     To,
 }
 
 /// A provider's time format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum ProviderTimeFormat {
     UnixSeconds,
     Rfc3339,
     Rfc3339Millis,
 }
 
-const TIMES: [(&str, Edge, Form); 6] = [
-    ("from", Edge::From, Form::UnixSeconds),
-    ("to", Edge::To, Form::UnixSeconds),
-    ("from_rfc3339", Edge::From, Form::Rfc3339),
-    ("to_rfc3339", Edge::To, Form::Rfc3339),
-    ("from_rfc3339_ms", Edge::From, Form::Rfc3339Millis),
-    ("to_rfc3339_ms", Edge::To, Form::Rfc3339Millis),
+const TIME_PLACEHOLDERS: [(&str, PeriodBoundary, ProviderTimeFormat); 6] = [
+    (
+        "from",
+        PeriodBoundary::From,
+        ProviderTimeFormat::UnixSeconds,
+    ),
+    ("to", PeriodBoundary::To, ProviderTimeFormat::UnixSeconds),
+    (
+        "from_rfc3339",
+        PeriodBoundary::From,
+        ProviderTimeFormat::Rfc3339,
+    ),
+    (
+        "to_rfc3339",
+        PeriodBoundary::To,
+        ProviderTimeFormat::Rfc3339,
+    ),
+    (
+        "from_rfc3339_ms",
+        PeriodBoundary::From,
+        ProviderTimeFormat::Rfc3339Millis,
+    ),
+    (
+        "to_rfc3339_ms",
+        PeriodBoundary::To,
+        ProviderTimeFormat::Rfc3339Millis,
+    ),
 ];
 
 /// A parsed template, such as `/v1/charges/{provider_ref}`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Template(Vec<Piece>);
+pub struct RequestPathTemplate(Vec<TemplatePiece>);
 
 /// The reason why a look-up is not sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NotAsked {
-    /// The record has no such id.
-    Absent(Id),
+pub enum LookUpSkipReason {
+    /// The payment has no id of this kind.
+    Absent(LookUpIdKind),
     /// The id cannot be put into this request without changing its meaning.
-    Unfit(Id),
+    Unfit(LookUpIdKind),
     /// The time of the charge request is not known.
     NoTime,
-    /// The id is in no field that can be searched.
+    /// The id is not stored in any provider field that can be searched.
     NoLink,
 }
 
-impl Template {
+impl RequestPathTemplate {
     /// Parses a template. The placeholders are the four ids, the two ends of a period and
     /// `{metadata}`.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let template = Self::parse_unfiltered(text)?;
+        let template = Self::parse_without_requiring_filter(text)?;
         if template
             .0
             .iter()
-            .any(|piece| matches!(piece, Piece::Id(_) | Piece::Time(..)))
+            .any(|piece| matches!(piece, TemplatePiece::Id(_) | TemplatePiece::Time(..)))
         {
             Ok(template)
         } else {
@@ -156,7 +179,7 @@ impl Template {
     }
 
     /// Parses a template that need not contain an id or a period.
-    pub fn parse_unfiltered(text: &str) -> Result<Self, String> {
+    pub fn parse_without_requiring_filter(text: &str) -> Result<Self, String> {
         if !text.starts_with('/') {
             return Err(
                 "a path must start with /, such as \"/v1/charges/{provider_ref}\"".to_owned(),
@@ -171,33 +194,36 @@ impl Template {
             let Some((word, tail)) = after.split_once('}') else {
                 return Err("the path has a { without a closing }".to_owned());
             };
-            let id = Id::ALL
+            let id = LookUpIdKind::ALL
                 .into_iter()
                 .find(|id| id.as_str() == word)
-                .map(Piece::Id)
-                .or((word == "metadata").then_some(Piece::MetadataName));
-            let time = TIMES.into_iter().find(|(known, ..)| *known == word);
-            let Some(piece) = id.or(time.map(|(_, edge, form)| Piece::Time(edge, form))) else {
-                let ids = Id::ALL.into_iter().map(Id::as_str);
+                .map(TemplatePiece::Id)
+                .or((word == "metadata").then_some(TemplatePiece::MetadataName));
+            let time = TIME_PLACEHOLDERS
+                .into_iter()
+                .find(|(known, ..)| *known == word);
+            let Some(piece) = id.or(time.map(|(_, edge, form)| TemplatePiece::Time(edge, form)))
+            else {
+                let ids = LookUpIdKind::ALL.into_iter().map(LookUpIdKind::as_str);
                 let known: Vec<&str> = ids
-                    .chain(TIMES.into_iter().map(|(known, ..)| known))
+                    .chain(TIME_PLACEHOLDERS.into_iter().map(|(known, ..)| known))
                     .collect();
                 return Err(format!(
                     "{{{word}}} is not a known placeholder; use one of: {}",
                     known.join(", ")
                 ));
             };
-            pieces.push(Piece::Literal(literal.to_owned()));
+            pieces.push(TemplatePiece::Literal(literal.to_owned()));
             pieces.push(piece);
             rest = tail;
         }
-        pieces.push(Piece::Literal(rest.to_owned()));
+        pieces.push(TemplatePiece::Literal(rest.to_owned()));
         let ends = |wanted| {
             pieces
                 .iter()
-                .any(|piece| matches!(piece, Piece::Time(edge, _) if *edge == wanted))
+                .any(|piece| matches!(piece, TemplatePiece::Time(edge, _) if *edge == wanted))
         };
-        if ends(Edge::From) == ends(Edge::To) {
+        if ends(PeriodBoundary::From) == ends(PeriodBoundary::To) {
             Ok(Self(pieces))
         } else {
             Err("a period needs both {from} and {to}".to_owned())
@@ -205,17 +231,19 @@ impl Template {
     }
 
     /// Creates a template that consists of a single id, for a status query.
-    pub fn of(id: Id) -> Self {
-        Self(vec![Piece::Id(id)])
+    pub fn from_single_id(id: LookUpIdKind) -> Self {
+        Self(vec![TemplatePiece::Id(id)])
     }
 
-    /// Asks by `other` in place of our payment's id. Returns `None` for a search of metadata, which
-    /// names the field for each id itself.
-    pub fn with_payment_as(&self, other: Id) -> Option<Self> {
-        let replace = |piece: &Piece| match piece {
-            Piece::MetadataName => None,
-            Piece::Id(Id::Payment) => Some(Piece::Id(other)),
-            Piece::Id(_) | Piece::Literal(_) | Piece::Time(..) => Some(piece.clone()),
+    /// Returns the template with the `other` id in place of our payment's id. Returns `None` for a search of metadata,
+    /// which names the field for each id itself.
+    pub fn replace_payment_placeholder(&self, other: LookUpIdKind) -> Option<Self> {
+        let replace = |piece: &TemplatePiece| match piece {
+            TemplatePiece::MetadataName => None,
+            TemplatePiece::Id(LookUpIdKind::Payment) => Some(TemplatePiece::Id(other)),
+            TemplatePiece::Id(_) | TemplatePiece::Literal(_) | TemplatePiece::Time(..) => {
+                Some(piece.clone())
+            }
         };
         self.0.iter().map(replace).collect::<Option<_>>().map(Self)
     }
@@ -227,74 +255,87 @@ impl Template {
         } else {
             '?'
         };
-        let parameter = format!("{separator}{}={}", encoded(name), encoded(value));
-        self.0.push(Piece::Literal(parameter));
+        let parameter = format!(
+            "{separator}{}={}",
+            percent_encoded(name),
+            percent_encoded(value)
+        );
+        self.0.push(TemplatePiece::Literal(parameter));
     }
 
-    pub fn ids(&self) -> impl Iterator<Item = Id> + '_ {
+    pub fn id_placeholders(&self) -> impl Iterator<Item = LookUpIdKind> + '_ {
         self.0.iter().filter_map(|piece| match piece {
-            Piece::Id(id) => Some(*id),
-            Piece::Literal(_) | Piece::Time(..) | Piece::MetadataName => None,
+            TemplatePiece::Id(id) => Some(*id),
+            TemplatePiece::Literal(_) | TemplatePiece::Time(..) | TemplatePiece::MetadataName => {
+                None
+            }
         })
     }
 
     /// Fills in `{metadata}`. Without a name that is safe in a search query, the placeholder stays and nothing is sent.
-    pub fn with_metadata_name(&self, name: Option<&str>) -> Self {
+    pub fn fill_metadata_key(&self, name: Option<&str>) -> Self {
         let is_plain = |c: char| c.is_alphanumeric() || "-_.: ".contains(c);
         let name = name.filter(|name| name.chars().all(is_plain));
-        let fill = |piece: &Piece| match (piece, name) {
-            (Piece::MetadataName, Some(name)) => Piece::Literal(encoded(name).collect()),
+        let fill = |piece: &TemplatePiece| match (piece, name) {
+            (TemplatePiece::MetadataName, Some(name)) => {
+                TemplatePiece::Literal(percent_encoded(name).collect())
+            }
             (piece, _) => piece.clone(),
         };
         Self(self.0.iter().map(fill).collect())
     }
 
     /// The path and query of a list by time.
-    pub fn at(&self, window: Window) -> Result<String, NotAsked> {
-        self.fill(|_| None, Some(window), Values::Any)
+    pub fn fill_for_period(&self, window: Window) -> Result<String, LookUpSkipReason> {
+        self.fill_placeholders(|_| None, Some(window), AllowedIdCharacters::Any)
     }
 
-    /// Returns the path and query, with every id percent-encoded. `ids` gives the record's ids, and
-    /// `window` is in the provider's time.
-    pub fn fill(
+    /// Returns the path and query string, with every id percent-encoded. `ids` gives the payment's ids, and `window` is
+    /// in the provider's time.
+    pub fn fill_placeholders(
         &self,
-        ids: impl Fn(Id) -> Option<String>,
+        ids: impl Fn(LookUpIdKind) -> Option<String>,
         window: Option<Window>,
-        values: Values,
-    ) -> Result<String, NotAsked> {
+        values: AllowedIdCharacters,
+    ) -> Result<String, LookUpSkipReason> {
         let mut target = String::new();
         for piece in &self.0 {
             match piece {
-                Piece::Literal(text) => target.push_str(text),
-                Piece::MetadataName => return Err(NotAsked::NoLink),
-                Piece::Time(edge, form) => {
-                    let window = window.ok_or(NotAsked::NoTime)?;
+                TemplatePiece::Literal(text) => target.push_str(text),
+                TemplatePiece::MetadataName => return Err(LookUpSkipReason::NoLink),
+                TemplatePiece::Time(edge, form) => {
+                    let window = window.ok_or(LookUpSkipReason::NoTime)?;
                     let at = match edge {
-                        Edge::From => window.from,
-                        Edge::To => window.to,
+                        PeriodBoundary::From => window.from,
+                        PeriodBoundary::To => window.to,
                     };
                     match form {
-                        Form::UnixSeconds => target.push_str(&at.timestamp().to_string()),
-                        Form::Rfc3339Millis => {
-                            target
-                                .extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Millis, true)));
+                        ProviderTimeFormat::UnixSeconds => {
+                            target.push_str(&at.timestamp().to_string());
                         }
-                        Form::Rfc3339 => {
-                            target.extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Secs, true)));
+                        ProviderTimeFormat::Rfc3339Millis => {
+                            target.extend(percent_encoded(
+                                &at.to_rfc3339_opts(SecondsFormat::Millis, true),
+                            ));
+                        }
+                        ProviderTimeFormat::Rfc3339 => {
+                            target.extend(percent_encoded(
+                                &at.to_rfc3339_opts(SecondsFormat::Secs, true),
+                            ));
                         }
                     }
                 }
-                Piece::Id(id) => {
+                TemplatePiece::Id(id) => {
                     let value = ids(*id)
                         .filter(|value| !value.is_empty())
-                        .ok_or(NotAsked::Absent(*id))?;
+                        .ok_or(LookUpSkipReason::Absent(*id))?;
                     // URL parsers treat these as relative path segments, even when they are
                     // encoded.
                     let walks = value == "." || value == "..";
-                    if walks || !values.accept(&value) || value.chars().count() > 512 {
-                        return Err(NotAsked::Unfit(*id));
+                    if walks || !values.accepts_value(&value) || value.chars().count() > 512 {
+                        return Err(LookUpSkipReason::Unfit(*id));
                     }
-                    target.extend(encoded(&value));
+                    target.extend(percent_encoded(&value));
                 }
             }
         }
@@ -303,14 +344,16 @@ impl Template {
 }
 
 /// Formats the template as it is written in an adapter.
-impl fmt::Display for Template {
+impl fmt::Display for RequestPathTemplate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|piece| match piece {
-            Piece::Literal(text) => f.write_str(text),
-            Piece::Id(id) => write!(f, "{{{}}}", id.as_str()),
-            Piece::MetadataName => f.write_str("{metadata}"),
-            Piece::Time(edge, form) => {
-                let time = TIMES.iter().find(|(_, e, g)| e == edge && g == form);
+            TemplatePiece::Literal(text) => f.write_str(text),
+            TemplatePiece::Id(id) => write!(f, "{{{}}}", id.as_str()),
+            TemplatePiece::MetadataName => f.write_str("{metadata}"),
+            TemplatePiece::Time(edge, form) => {
+                let time = TIME_PLACEHOLDERS
+                    .iter()
+                    .find(|(_, e, g)| e == edge && g == form);
                 write!(f, "{{{}}}", time.map_or("", |(word, ..)| word))
             }
         })
@@ -318,13 +361,13 @@ impl fmt::Display for Template {
 }
 
 /// Percent-encodes everything but the unreserved characters of RFC 3986.
-pub fn encoded(value: &str) -> PercentEncode<'_> {
-    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+pub fn percent_encoded(value: &str) -> PercentEncode<'_> {
+    const ESCAPED_CHARACTERS: &AsciiSet = &NON_ALPHANUMERIC
         .remove(b'-')
         .remove(b'_')
         .remove(b'.')
         .remove(b'~');
-    utf8_percent_encode(value, RESERVED)
+    utf8_percent_encode(value, ESCAPED_CHARACTERS)
 }
 
 #[cfg(test)]
@@ -351,11 +394,13 @@ mod tests {
         path: &str,
         text: &str,
         encoding: KeyEncoding,
-        values: Values,
-    ) -> Result<String, NotAsked> {
-        Template::parse(path)
-            .unwrap()
-            .fill(|id| id.value(&query(text), encoding), None, values)
+        values: AllowedIdCharacters,
+    ) -> Result<String, LookUpSkipReason> {
+        RequestPathTemplate::parse(path).unwrap().fill_placeholders(
+            |id| id.id_value_of_payment(&query(text), encoding),
+            None,
+            values,
+        )
     }
 
     #[test]
@@ -365,7 +410,7 @@ mod tests {
                 "/v1/charges/{provider_ref}?x=1",
                 text,
                 KeyEncoding::Raw,
-                Values::Any,
+                AllowedIdCharacters::Any,
             )
         };
         assert_eq!(at("ch_1").unwrap(), "/v1/charges/ch_1?x=1");
@@ -374,25 +419,46 @@ mod tests {
             "/v1/charges/..%2Frefunds%3Fa%3Db%23c%26d%20e%252f%E2%80%AE?x=1"
         );
         for walks in [".", ".."] {
-            assert_eq!(at(walks), Err(NotAsked::Unfit(Id::ProviderRef)));
+            assert_eq!(
+                at(walks),
+                Err(LookUpSkipReason::Unfit(LookUpIdKind::ProviderRef))
+            );
         }
-        assert_eq!(at(""), Err(NotAsked::Absent(Id::ProviderRef)));
+        assert_eq!(
+            at(""),
+            Err(LookUpSkipReason::Absent(LookUpIdKind::ProviderRef))
+        );
     }
 
     #[test]
     fn a_quoted_key_is_another_key() {
-        let at = |encoding| fill("/c?k={provider_key}", "k 1", encoding, Values::Any).unwrap();
+        let at = |encoding| {
+            fill(
+                "/c?k={provider_key}",
+                "k 1",
+                encoding,
+                AllowedIdCharacters::Any,
+            )
+            .unwrap()
+        };
         assert_eq!(at(KeyEncoding::Raw), "/c?k=k%201");
         assert_eq!(at(KeyEncoding::Quoted), "/c?k=%22k%201%22");
     }
 
     #[test]
     fn a_query_language_gets_plain_values_only() {
-        let at = |text| fill("/s?q='{payment}'", text, KeyEncoding::Raw, Values::Plain);
+        let at = |text| {
+            fill(
+                "/s?q='{payment}'",
+                text,
+                KeyEncoding::Raw,
+                AllowedIdCharacters::Plain,
+            )
+        };
         assert_eq!(at("pay_1").unwrap(), "/s?q='pay_1'");
         assert_eq!(
             at("x' OR status:'succeeded"),
-            Err(NotAsked::Unfit(Id::Payment))
+            Err(LookUpSkipReason::Unfit(LookUpIdKind::Payment))
         );
     }
 
@@ -407,13 +473,13 @@ mod tests {
             "/{order}#x",
             "/v1?a={from}",
         ] {
-            assert!(Template::parse(bad).is_err(), "{bad}");
+            assert!(RequestPathTemplate::parse(bad).is_err(), "{bad}");
         }
-        let ids: Vec<Id> = Template::parse("/{order}/{payment}")
+        let ids: Vec<LookUpIdKind> = RequestPathTemplate::parse("/{order}/{payment}")
             .unwrap()
-            .ids()
+            .id_placeholders()
             .collect();
-        assert_eq!(ids, [Id::Order, Id::Payment]);
+        assert_eq!(ids, [LookUpIdKind::Order, LookUpIdKind::Payment]);
     }
 
     #[test]
@@ -424,9 +490,11 @@ mod tests {
             to: at(1_764_511_260),
         });
         let fill = |path: &str, window| {
-            Template::parse(path)
-                .unwrap()
-                .fill(|_| None, window, Values::Any)
+            RequestPathTemplate::parse(path).unwrap().fill_placeholders(
+                |_| None,
+                window,
+                AllowedIdCharacters::Any,
+            )
         };
         assert_eq!(
             fill("/c?a={from}&b={to}", window).unwrap(),
@@ -437,6 +505,9 @@ mod tests {
             written,
             "/c?a=2025-11-30T14%3A00%3A00Z&b=2025-11-30T14%3A01%3A00Z"
         );
-        assert_eq!(fill("/c?a={from}&b={to}", None), Err(NotAsked::NoTime));
+        assert_eq!(
+            fill("/c?a={from}&b={to}", None),
+            Err(LookUpSkipReason::NoTime)
+        );
     }
 }

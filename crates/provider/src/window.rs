@@ -5,29 +5,28 @@ use payments::query::{Query, Window};
 use payments::time::Seconds;
 
 /// The assumed maximum difference between the provider's clock and ours.
-const SKEW: Seconds = Seconds(300);
+const MAX_CLOCK_SKEW: Seconds = Seconds(300);
 
-/// One period, and the number of records that it covers.
+/// A period whose charges are listed, and the number of payments that it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Span {
+pub struct ChargeListPeriod {
     pub window: Window,
     pub records: usize,
 }
 
-/// The periods of a set of records. They do not overlap.
+/// The periods whose charges are listed for a batch of payments. They do not overlap.
 #[derive(Debug, Default)]
-pub struct Spans(Vec<Span>);
+pub struct MergedListPeriods(Vec<ChargeListPeriod>);
 
-impl Spans {
-    /// Returns the periods that cover these records. A charge may still appear up to `settle` after
-    /// its request.
-    pub fn covering(queries: &[Query], settle: Seconds) -> Self {
+impl MergedListPeriods {
+    /// Returns the periods that cover these payments. A charge may still appear up to `settle` after its request.
+    pub fn covering_payments(queries: &[Query], settle: Seconds) -> Self {
         let mut windows: Vec<Window> = queries
             .iter()
-            .filter_map(|query| around(query, settle))
+            .filter_map(|query| padded_query_window(query, settle))
             .collect();
         windows.sort_by_key(|window| window.from);
-        let mut spans: Vec<Span> = Vec::new();
+        let mut spans: Vec<ChargeListPeriod> = Vec::new();
         for window in windows {
             match spans
                 .last_mut()
@@ -37,14 +36,14 @@ impl Spans {
                     last.window.to = last.window.to.max(window.to);
                     last.records = last.records.saturating_add(1);
                 }
-                None => spans.push(Span { window, records: 1 }),
+                None => spans.push(ChargeListPeriod { window, records: 1 }),
             }
         }
         Self(spans)
     }
 
-    /// Returns the period that covers a record, or `None` if the record's time is not known.
-    pub fn holding(&self, query: &Query) -> Option<Span> {
+    /// Returns the period that covers a payment, or `None` if the payment's time is not known.
+    pub fn period_covering_payment(&self, query: &Query) -> Option<ChargeListPeriod> {
         let from = query.window?.from;
         self.0
             .iter()
@@ -53,10 +52,10 @@ impl Spans {
     }
 }
 
-fn around(query: &Query, settle: Seconds) -> Option<Window> {
+fn padded_query_window(query: &Query, settle: Seconds) -> Option<Window> {
     let Window { from, to } = query.window?;
     Some(Window {
-        from: SKEW.before(from),
-        to: SKEW.after(settle.after(to.max(from))),
+        from: MAX_CLOCK_SKEW.before(from),
+        to: MAX_CLOCK_SKEW.after(settle.after(to.max(from))),
     })
 }

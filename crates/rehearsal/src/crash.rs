@@ -2,30 +2,30 @@
 
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, RecordStatus, RecoveryPoint};
-use payments::terms::{HoldKind, OrderStanding};
+use payments::terms::{OperatorHoldKind, OrderStatusCategory};
 use payments::time::Instant;
 
-/// What a crash leaves of this service's operations.
+/// Describes which data of this service's operations survives a crash after the call to the provider.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Crash {
-    pub provider_id: Survival,
-    pub payment_row: Survival,
-    /// The order and the amount are lost with the payment row, unless the record has them too.
-    pub order: Survival,
-    pub amount: Survival,
+pub struct CrashModel {
+    pub provider_id: CrashSurvival,
+    pub payment_row: CrashSurvival,
+    /// The order and the amount are lost with the payment row, unless the idempotency record has them too.
+    pub order: CrashSurvival,
+    pub amount: CrashSurvival,
     /// Whether a worker holds a lease while it calls the provider.
     pub has_lease: bool,
 }
 
-/// Whether the service stores something before the money moves.
+/// Whether a value survives a crash, which it does if the service stores it before the money moves.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Survival {
+pub enum CrashSurvival {
     Kept,
     #[default]
     Lost,
 }
 
-impl Survival {
+impl CrashSurvival {
     pub fn kept_if(is_stored_early: bool) -> Self {
         if is_stored_early {
             Self::Kept
@@ -34,31 +34,32 @@ impl Survival {
         }
     }
 
-    fn apply<T>(self, value: &mut Option<T>) {
+    fn clear_if_lost<T>(self, value: &mut Option<T>) {
         if self == Self::Lost {
             *value = None;
         }
     }
 }
 
-impl Crash {
+impl CrashModel {
     /// The same crash, except that the provider's id was stored in time.
     #[must_use]
-    pub fn with_provider_id(self) -> Self {
+    pub fn with_charge_id_surviving(self) -> Self {
         Self {
-            provider_id: Survival::Kept,
+            provider_id: CrashSurvival::Kept,
             ..self
         }
     }
 
-    /// Hides the outcome of an operation. Its lease has run out by `now`, and its worker is gone.
-    pub fn rewind(self, detail: &mut RecordDetail, now: Instant) {
+    /// Rewinds a completed payment operation to a crash by hiding its outcome. Its lease has expired by `now`, and its
+    /// worker is gone.
+    pub fn rewind_to_crash(self, detail: &mut RecordDetail, now: Instant) {
         let record = &mut detail.record;
         record.status = RecordStatus::Processing;
-        self.provider_id.apply(&mut record.provider_ref);
-        self.payment_row.apply(&mut record.payment);
-        self.order.apply(&mut record.order);
-        self.amount.apply(&mut record.money);
+        self.provider_id.clear_if_lost(&mut record.provider_ref);
+        self.payment_row.clear_if_lost(&mut record.payment);
+        self.order.clear_if_lost(&mut record.order);
+        self.amount.clear_if_lost(&mut record.money);
         record.payment_status = record.payment.as_ref().map(|_| PaymentStatus::Pending);
         if let Some(point) = &mut record.recovery_point {
             *point = RecoveryPoint::ProviderCalled;
@@ -66,7 +67,7 @@ impl Crash {
         let expired = record.lease.until.filter(|until| *until <= now);
         record.lease.until = expired.or(self.has_lease.then_some(record.changed_at.min(now)));
         record.lease.holder = None;
-        if let HoldKind::Advisory { worker_lease } = &mut detail.terms.hold {
+        if let OperatorHoldKind::Advisory { worker_lease } = &mut detail.terms.hold {
             *worker_lease = record.lease.until;
         }
         detail.response_code = None;
@@ -79,9 +80,9 @@ impl Crash {
         terms.rows.is_record_done = false;
         terms.rows.expires_at = None;
         if let Some(order) = &mut terms.rows.order
-            && order.standing != OrderStanding::Missing
+            && order.standing != OrderStatusCategory::Missing
         {
-            order.standing = OrderStanding::Unpaid;
+            order.standing = OrderStatusCategory::Unpaid;
             order.status = None;
             order.has_other_payment = false;
         }

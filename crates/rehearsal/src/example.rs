@@ -3,40 +3,43 @@
 use payments::time::{Instant, Seconds, format_duration};
 use serde_json::Value;
 
-use crate::value::{Encoding, StoredTime, decode, time_tolerance};
+use crate::value::{
+    DocumentEncoding, StoredTime, decode_json_document, timestamp_tolerance_seconds,
+};
 
 /// The most keys of a document that are named.
-const MOST_KEYS: usize = 8;
+const MAX_KEYS_SHOWN: usize = 8;
 
 /// Whether the value may belong to one customer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
-    /// Several operations have it, so it comes from code or from the configuration.
+pub(crate) enum SharedOrCustomerValue {
+    /// Several operations have the same value, so it comes from code or from the configuration.
     Shared,
     Own,
 }
 
-/// Documents are described by their keys, and times by their distance from `finished_at`.
-pub(crate) fn describe(
+/// Describes a stored value without revealing a customer's data. Documents are described by their keys, and times by
+/// their distance from `finished_at`.
+pub(crate) fn describe_masked_value(
     value: &Value,
-    origin: Origin,
+    origin: SharedOrCustomerValue,
     finished_at: Instant,
     utc_offset: i64,
 ) -> String {
-    let inner = |value| describe(value, origin, finished_at, utc_offset);
-    if let Some((encoding, document)) = decode(value) {
+    let inner = |value| describe_masked_value(value, origin, finished_at, utc_offset);
+    if let Some((encoding, document)) = decode_json_document(value) {
         let form = match encoding {
-            Encoding::Json => "JSON text",
-            Encoding::Base64 => "base64",
-            Encoding::Bytes => "bytes",
+            DocumentEncoding::Json => "JSON text",
+            DocumentEncoding::Base64 => "base64",
+            DocumentEncoding::Bytes => "bytes",
         };
         return format!(
             "{} as {form}",
-            describe(&document, origin, finished_at, utc_offset)
+            describe_masked_value(&document, origin, finished_at, utc_offset)
         );
     }
-    if let Some(time) = StoredTime::read(value, finished_at) {
-        let offset = (time.instant(utc_offset) - finished_at).num_seconds();
+    if let Some(time) = StoredTime::from_stored_value(value, finished_at) {
+        let offset = (time.utc_instant(utc_offset) - finished_at).num_seconds();
         let length = format_duration(Seconds((offset.unsigned_abs() + 30) / 60 * 60));
         let form = if value.is_number() {
             " as a number"
@@ -44,7 +47,9 @@ pub(crate) fn describe(
             ""
         };
         return match offset {
-            _ if offset.abs() <= time_tolerance(0) => format!("the time of finishing{form}"),
+            _ if offset.abs() <= timestamp_tolerance_seconds(0) => {
+                format!("the time of finishing{form}")
+            }
             ..0 => format!("{length} before finishing{form}"),
             _ => format!("{length} after finishing{form}"),
         };
@@ -52,30 +57,36 @@ pub(crate) fn describe(
     match value {
         Value::Null => "NULL".to_owned(),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
-        Value::String(text) if origin == Origin::Shared || is_code(text) => {
+        Value::String(text)
+            if origin == SharedOrCustomerValue::Shared || is_code_identifier(text) =>
+        {
             format!("\"{}\"", text.chars().take(60).collect::<String>())
         }
-        Value::String(text) => format!("\"{}\"", shortened(text)),
+        Value::String(text) => format!("\"{}\"", truncate_for_privacy(text)),
         Value::Array(items) => match items.as_slice() {
             [] => "[]".to_owned(),
             [only] => format!("[{}]", inner(only)),
             [first, ..] => format!("[{}, …] of {}", inner(first), items.len()),
         },
         Value::Object(fields) => {
-            let mut keys: Vec<&str> = fields.keys().map(String::as_str).take(MOST_KEYS).collect();
-            keys.extend((fields.len() > MOST_KEYS).then_some("…"));
+            let mut keys: Vec<&str> = fields
+                .keys()
+                .map(String::as_str)
+                .take(MAX_KEYS_SHOWN)
+                .collect();
+            keys.extend((fields.len() > MAX_KEYS_SHOWN).then_some("…"));
             format!("{{{}}}", keys.join(", "))
         }
     }
 }
 
 /// Whether a text is a word from source code, such as `card_declined`.
-fn is_code(text: &str) -> bool {
+fn is_code_identifier(text: &str) -> bool {
     text.contains('_') && text.chars().all(|c| c == '_' || c.is_ascii_alphabetic())
 }
 
 /// Keeps the first quarter of a text, and at most four characters.
-fn shortened(text: &str) -> String {
+fn truncate_for_privacy(text: &str) -> String {
     let kept = (text.chars().count() / 4).clamp(1, 4);
     let rest = text.chars().skip(kept).take(1).map(|_| '…');
     text.chars().take(kept).chain(rest).collect()

@@ -8,7 +8,7 @@ use payments::time::Instant;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::crash::{Crash, Survival};
+use crate::crash::{CrashModel, CrashSurvival};
 
 /// The values of a row by column name.
 pub type Row = Map<String, Value>;
@@ -16,7 +16,7 @@ pub type Row = Map<String, Value>;
 /// One of the rows of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Part {
+pub enum OperationRowKind {
     Record,
     Payment,
     Order,
@@ -35,39 +35,40 @@ pub enum Outcome {
 /// The step of `[finish]` that leads to an outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Step {
+pub enum RehearsedRecoveryStep {
     Adopt,
     Fail,
 }
 
 #[derive(Debug, Clone)]
-pub struct Operation {
+pub struct SampledPaymentOperation {
     pub outcome: Outcome,
     pub detail: RecordDetail,
-    /// The rows that exist and can be read whole.
-    pub rows: BTreeMap<Part, Row>,
-    /// The seconds by which its timestamps without a zone are ahead of UTC.
+    /// The payment operation's database rows that exist and can be read in full.
+    pub rows: BTreeMap<OperationRowKind, Row>,
+    /// The seconds by which this operation's timestamps without a zone are ahead of UTC.
     pub utc_offset: i64,
 }
 
-/// A row that the service has not finished.
+/// A database row of a payment that the service has not completed.
 #[derive(Debug, Clone)]
 pub struct UnfinishedRow {
     pub values: Row,
     pub created_at: Instant,
 }
 
-/// A mapped relation. One that is a SELECT has no columns here.
+/// A table or query that the configuration maps. If it is mapped as a SELECT, no columns are listed here.
 #[derive(Debug, Clone, Default)]
 pub struct MappedTable {
     pub name: String,
-    /// The lines of its section in the configuration, by role. `from` is always there.
+    /// The line numbers of this table's section in the configuration, by column role. The entry for `from` is always
+    /// present.
     pub lines: BTreeMap<String, usize>,
     pub columns: Vec<TableColumn>,
     pub has_triggers: bool,
-    /// The column in which a payment without a record carries its idempotency key.
+    /// The column in which a payment without an idempotency record carries its idempotency key.
     pub own_key: Option<String>,
-    /// The statuses that the mapping lists as those of paid orders.
+    /// The statuses that the table mapping lists as those of paid orders.
     pub paid_statuses: Vec<String>,
     pub unfinished: Vec<UnfinishedRow>,
 }
@@ -84,23 +85,23 @@ pub struct TableColumn {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct History {
+pub struct PaymentHistorySample {
     /// The configuration file, as messages name it.
     pub file: String,
-    pub operations: Vec<Operation>,
-    pub tables: BTreeMap<Part, MappedTable>,
-    pub crash: Crash,
-    /// The problem and its fix, if no paid payment finds its record.
+    pub operations: Vec<SampledPaymentOperation>,
+    pub tables: BTreeMap<OperationRowKind, MappedTable>,
+    pub crash: CrashModel,
+    /// The problem and its fix, if no paid payment can be joined to its idempotency record.
     pub broken_link: Option<(String, String)>,
-    /// A sentence for each part of the history that could not be read.
+    /// A sentence for each part of the sampled payment history that could not be read.
     pub gaps: Vec<String>,
 }
 
-impl Part {
+impl OperationRowKind {
     pub const ALL: [Self; 3] = [Self::Record, Self::Payment, Self::Order];
 
-    /// The name of its relation in the configuration.
-    pub fn relation(self) -> &'static str {
+    /// Returns the name that the configuration uses for the relation with this kind of row.
+    pub fn relation_name(self) -> &'static str {
         match self {
             Self::Record => "idempotency_keys",
             Self::Payment => "payments",
@@ -110,15 +111,15 @@ impl Part {
 }
 
 impl Outcome {
-    pub fn step(self) -> Step {
+    pub fn expected_recovery_step(self) -> RehearsedRecoveryStep {
         match self {
-            Self::Paid | Self::Refunded => Step::Adopt,
-            Self::Declined => Step::Fail,
+            Self::Paid | Self::Refunded => RehearsedRecoveryStep::Adopt,
+            Self::Declined => RehearsedRecoveryStep::Fail,
         }
     }
 }
 
-impl Step {
+impl RehearsedRecoveryStep {
     pub const ALL: [Self; 2] = [Self::Adopt, Self::Fail];
 
     pub fn as_str(self) -> &'static str {
@@ -128,8 +129,9 @@ impl Step {
         }
     }
 
-    /// The outcome of the operations whose rows show what this step has to write.
-    pub fn outcome(self) -> Outcome {
+    /// Returns the outcome, paid or declined, of the past payments whose rows show what this recovery step has to
+    /// write.
+    pub fn resulting_payment_outcome(self) -> Outcome {
         match self {
             Self::Adopt => Outcome::Paid,
             Self::Fail => Outcome::Declined,
@@ -137,16 +139,17 @@ impl Step {
     }
 }
 
-impl Operation {
+impl SampledPaymentOperation {
     /// Returns a row that shows what the service writes with this outcome. An order shows that only
     /// if no other payment has paid it or still may.
-    pub fn row(&self, part: Part) -> Option<&Row> {
+    pub fn row_showing_outcome(&self, part: OperationRowKind) -> Option<&Row> {
         let mut others = self.detail.siblings.iter();
-        let is_own = part != Part::Order || others.all(|one| one.status == PaymentStatus::Failed);
+        let is_own = part != OperationRowKind::Order
+            || others.all(|one| one.status == PaymentStatus::Failed);
         self.rows.get(&part).filter(|_| is_own)
     }
 
-    /// The name under which `unstuck show` finds it.
+    /// Returns the name under which `unstuck show` finds this operation.
     pub fn label(&self) -> String {
         let record = &self.detail.record;
         record.payment.as_ref().map_or_else(
@@ -157,37 +160,41 @@ impl Operation {
 }
 
 impl MappedTable {
-    pub fn role_of(&self, column: &str) -> Option<&str> {
+    pub fn role_of_column(&self, column: &str) -> Option<&str> {
         let column = self.columns.iter().find(|own| own.name == column)?;
         column.role.as_deref()
     }
 }
 
-impl History {
-    pub fn with_outcome(&self, outcome: Outcome) -> impl Iterator<Item = &Operation> {
+impl PaymentHistorySample {
+    pub fn operations_with_outcome(
+        &self,
+        outcome: Outcome,
+    ) -> impl Iterator<Item = &SampledPaymentOperation> {
         let all = self.operations.iter();
         all.filter(move |operation| operation.outcome == outcome)
     }
 
-    /// Whether the service writes its payment row only when it finishes.
-    pub fn inserts_payment(&self) -> bool {
-        self.crash.payment_row == Survival::Lost
+    /// Whether the service inserts its payment row only when it completes the payment.
+    pub fn inserts_payment_row_on_completion(&self) -> bool {
+        self.crash.payment_row == CrashSurvival::Lost
     }
 
-    /// The payments, or the records where there are none.
-    pub fn main_table(&self) -> Option<&MappedTable> {
-        let payments = self.tables.get(&Part::Payment);
-        payments.or(self.tables.get(&Part::Record))
+    /// Returns the table of payments, or the table of idempotency records if no payments are mapped.
+    pub fn payments_or_idempotency_table(&self) -> Option<&MappedTable> {
+        let payments = self.tables.get(&OperationRowKind::Payment);
+        payments.or(self.tables.get(&OperationRowKind::Record))
     }
 
-    /// The place of a role in the configuration, or that of the main table if it is not mapped.
-    pub fn place_of(&self, role: &str) -> String {
+    /// Returns the file and line at which the configuration maps a column role, or those of the main table if the role
+    /// is not mapped.
+    pub fn config_location_of_column_role(&self, role: &str) -> String {
         let own = self.tables.values().find_map(|table| table.lines.get(role));
-        let line = own.or_else(|| self.main_table()?.lines.get("from"));
-        self.place(line.copied().unwrap_or(1))
+        let line = own.or_else(|| self.payments_or_idempotency_table()?.lines.get("from"));
+        self.config_location(line.copied().unwrap_or(1))
     }
 
-    pub fn place(&self, line: usize) -> String {
+    pub fn config_location(&self, line: usize) -> String {
         format!("{}:{line}", self.file)
     }
 }

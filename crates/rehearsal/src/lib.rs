@@ -1,6 +1,6 @@
 //! Rehearses a resume on payments that the service has finished itself, whose right outcome is known.
 //!
-//! The crate is pure. The store reads a [`history::History`] and evaluates `[finish]`, the engine
+//! The crate is pure. The store reads a [`history::PaymentHistorySample`] and evaluates `[finish]`, the engine
 //! makes the look-ups, and this crate compares both with what the service did:
 //!
 //! - [`crash`] hides what a crash would have lost, and [`look_up`] judges the look-up and the recovery table;

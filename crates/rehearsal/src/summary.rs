@@ -1,15 +1,15 @@
 //! What is kept of a rehearsal, for `doctor`, `install` and plans.
 
-use payments::time::{Instant, age, spoken};
+use payments::time::{Instant, age, format_duration_for_prose};
 use serde::{Deserialize, Serialize};
 
 use crate::report::Report;
 
-/// The format of a saved summary.
-const VERSION: u32 = 1;
+/// The format version of a saved rehearsal summary.
+const SUMMARY_FORMAT_VERSION: u32 = 1;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summary {
+pub struct SavedRehearsalSummary {
     version: u32,
     /// A hash of the mapping, `[finish]` and the providers' settings.
     setup: String,
@@ -23,7 +23,7 @@ pub struct Summary {
 /// What the last rehearsal says about the present configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Standing {
+pub enum LastRehearsalStatus {
     Agreed,
     Differs,
     NothingTried,
@@ -31,10 +31,10 @@ pub enum Standing {
     NeverRun,
 }
 
-impl Summary {
+impl SavedRehearsalSummary {
     pub fn new(report: &Report, setup: String, at: Instant) -> Self {
         Self {
-            version: VERSION,
+            version: SUMMARY_FORMAT_VERSION,
             setup,
             at,
             tried: report.tried,
@@ -44,19 +44,19 @@ impl Summary {
         }
     }
 
-    pub fn standing(&self, setup: &str) -> Standing {
-        if self.version != VERSION || self.setup != setup {
-            Standing::Outdated
+    pub fn status_for_config_hash(&self, setup: &str) -> LastRehearsalStatus {
+        if self.version != SUMMARY_FORMAT_VERSION || self.setup != setup {
+            LastRehearsalStatus::Outdated
         } else if self.tried == 0 {
-            Standing::NothingTried
+            LastRehearsalStatus::NothingTried
         } else if self.agreed == self.tried {
-            Standing::Agreed
+            LastRehearsalStatus::Agreed
         } else {
-            Standing::Differs
+            LastRehearsalStatus::Differs
         }
     }
 
-    /// The result as a sentence without its full stop.
+    /// Returns the rehearsal's result as a sentence without its full stop.
     pub fn headline(&self) -> String {
         let Self { tried, agreed, .. } = self;
         match (tried, self.has_writes) {
@@ -72,20 +72,28 @@ impl Summary {
     }
 }
 
-/// Returns the standing of a set-up, and a phrase with the last result and its age.
-pub fn describe(last: Option<&Summary>, setup: &str, now: Instant) -> (Standing, String) {
+/// Returns the status of the last rehearsal for a set-up, and a phrase with the last result and its age.
+pub fn describe_last_rehearsal(
+    last: Option<&SavedRehearsalSummary>,
+    setup: &str,
+    now: Instant,
+) -> (LastRehearsalStatus, String) {
     let Some(last) = last else {
         let text = "this set-up has not been tried on your finished payments";
-        return (Standing::NeverRun, text.to_owned());
+        return (LastRehearsalStatus::NeverRun, text.to_owned());
     };
-    let standing = last.standing(setup);
-    let ago = spoken(age(last.at, now));
+    let standing = last.status_for_config_hash(setup);
+    let ago = format_duration_for_prose(age(last.at, now));
     let text = match standing {
-        Standing::Outdated => format!(
+        LastRehearsalStatus::Outdated => format!(
             "the result from {ago} ago is outdated, because the mapping, [finish] or a provider's settings have changed"
         ),
-        Standing::NothingTried => format!("no finished payment could be tried ({ago} ago)"),
-        Standing::Agreed | Standing::Differs | Standing::NeverRun => {
+        LastRehearsalStatus::NothingTried => {
+            format!("no finished payment could be tried ({ago} ago)")
+        }
+        LastRehearsalStatus::Agreed
+        | LastRehearsalStatus::Differs
+        | LastRehearsalStatus::NeverRun => {
             format!("{} ({ago} ago)", last.headline())
         }
     };

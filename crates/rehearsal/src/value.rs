@@ -8,7 +8,7 @@ use serde_json::Value;
 
 /// The way in which a text holds a JSON document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Encoding {
+pub enum DocumentEncoding {
     Json,
     Base64,
     /// UTF-8 in a `bytea` column.
@@ -16,31 +16,31 @@ pub enum Encoding {
 }
 
 /// Returns the JSON object or list that a text holds.
-pub fn decode(value: &Value) -> Option<(Encoding, Value)> {
+pub fn decode_json_document(value: &Value) -> Option<(DocumentEncoding, Value)> {
     let text = value.as_str()?;
     let (encoding, bytes) = if let Some(digits) = text.strip_prefix("\\x") {
-        (Encoding::Bytes, from_hex(digits)?)
+        (DocumentEncoding::Bytes, from_hex(digits)?)
     } else if text.trim_start().starts_with(['{', '[']) {
-        (Encoding::Json, text.as_bytes().to_vec())
+        (DocumentEncoding::Json, text.as_bytes().to_vec())
     } else {
-        (Encoding::Base64, STANDARD.decode(text).ok()?)
+        (DocumentEncoding::Base64, STANDARD.decode(text).ok()?)
     };
     let document: Value = serde_json::from_slice(&bytes).ok()?;
     (document.is_object() || document.is_array()).then_some((encoding, document))
 }
 
 /// Returns the document that a text holds, or else the value itself.
-pub fn decoded(value: &Value) -> Value {
-    decode(value).map_or_else(|| value.clone(), |(_, document)| document)
+pub fn decoded_or_original(value: &Value) -> Value {
+    decode_json_document(value).map_or_else(|| value.clone(), |(_, document)| document)
 }
 
-impl Encoding {
+impl DocumentEncoding {
     pub fn encode(self, document: &Value) -> Value {
         let text = document.to_string();
         Value::String(match self {
             Self::Json => text,
             Self::Base64 => STANDARD.encode(text),
-            Self::Bytes => format!("\\x{}", payments::text::hex(text.as_bytes())),
+            Self::Bytes => format!("\\x{}", payments::text::encode_hex(text.as_bytes())),
         })
     }
 }
@@ -84,17 +84,17 @@ pub struct StoredTime {
     pub form: TimeForm,
 }
 
-/// A number counts as a time only if it is this close to the operation.
-const NEAR: TimeDelta = TimeDelta::days(400);
+/// A number counts as a timestamp only if it is within this time of the operation's creation.
+const MAX_TIMESTAMP_DISTANCE: TimeDelta = TimeDelta::days(400);
 
 impl StoredTime {
-    pub fn zoned(at: Instant) -> Self {
+    pub fn from_zoned_timestamp(at: Instant) -> Self {
         let form = TimeForm::Zoned;
         Self { at, form }
     }
 
-    /// Reads a value of an operation that was created at `near`.
-    pub fn read(value: &Value, near: Instant) -> Option<Self> {
+    /// Parses a stored value as a time. `near` is the time at which the value's operation was created.
+    pub fn from_stored_value(value: &Value, near: Instant) -> Option<Self> {
         let time = |at, form| Self { at, form };
         if let Some(text) = value.as_str() {
             let zoned = DateTime::parse_from_rfc3339(text).ok();
@@ -114,11 +114,11 @@ impl StoredTime {
         ]
         .into_iter()
         .filter_map(|(at, form)| Some(time(at?, form)))
-        .find(|time| (time.at - near).abs() < NEAR)
+        .find(|time| (time.at - near).abs() < MAX_TIMESTAMP_DISTANCE)
     }
 
     /// The instant, given the seconds by which timestamps without a zone are ahead of UTC.
-    pub fn instant(self, utc_offset: i64) -> Instant {
+    pub fn utc_instant(self, utc_offset: i64) -> Instant {
         if self.form == TimeForm::Local {
             self.earlier_by(utc_offset).at
         } else {
@@ -156,43 +156,45 @@ impl StoredTime {
 
 /// The seconds by which a time may differ from the expected one. A service takes a moment between
 /// its writes, and a long expiry may be rounded.
-pub fn time_tolerance(offset: i64) -> i64 {
+pub fn timestamp_tolerance_seconds(offset: i64) -> i64 {
     300 + offset.abs() / 100
 }
 
 /// The first place at which two values differ.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Mismatch {
-    /// The keys that lead to it inside a document.
+pub struct ValueMismatch {
+    /// The keys that lead to the differing value inside a document.
     pub path: Vec<String>,
     pub ours: Value,
     pub theirs: Value,
 }
 
-/// Compares the values of one operation.
+/// Compares the values that a resume would write for one payment operation with those that the service wrote.
 #[derive(Debug, Clone, Copy)]
-pub struct Comparison {
+pub struct ValueComparer {
     /// The time at which the service finished the operation.
     pub finished_at: Instant,
-    /// Whether our value has a new UUID, which equals any other UUID.
+    /// Whether the value that a resume would write has a newly generated UUID, which counts as equal to any other UUID.
     pub has_generated_id: bool,
-    /// When the record and the payment were created. A copy of such a time has to be exact.
+    /// When the idempotency record and the payment were created. A copy of such a time has to be exact.
     pub creation_times: [Option<StoredTime>; 2],
 }
 
-impl Comparison {
-    /// Documents are compared as values if both have the same encoding, and times within [`time_tolerance`].
-    pub fn mismatch(self, ours: &Value, theirs: &Value) -> Option<Mismatch> {
-        if self.is_same(ours, theirs) {
+impl ValueComparer {
+    /// Returns the first place at which two values differ. Documents are compared as values if both have the same
+    /// encoding, and times within [`timestamp_tolerance_seconds`].
+    pub fn first_mismatch(self, ours: &Value, theirs: &Value) -> Option<ValueMismatch> {
+        if self.are_equivalent(ours, theirs) {
             return None;
         }
-        if let Some(((one, ours), (other, theirs))) = decode(ours).zip(decode(theirs))
+        if let Some(((one, ours), (other, theirs))) =
+            decode_json_document(ours).zip(decode_json_document(theirs))
             && one == other
         {
-            return self.mismatch(&ours, &theirs);
+            return self.first_mismatch(&ours, &theirs);
         }
         let below = |key: String, ours, theirs| {
-            let mut mismatch = self.mismatch(ours, theirs)?;
+            let mut mismatch = self.first_mismatch(ours, theirs)?;
             mismatch.path.insert(0, key);
             Some(mismatch)
         };
@@ -208,7 +210,7 @@ impl Comparison {
                 let mut items = ours.iter().zip(theirs).enumerate();
                 items.find_map(|(nth, (ours, theirs))| below(nth.to_string(), ours, theirs))
             }
-            _ => Some(Mismatch {
+            _ => Some(ValueMismatch {
                 path: Vec::new(),
                 ours: ours.clone(),
                 theirs: theirs.clone(),
@@ -216,8 +218,8 @@ impl Comparison {
         }
     }
 
-    fn is_same(self, ours: &Value, theirs: &Value) -> bool {
-        let time = |value| StoredTime::read(value, self.finished_at);
+    fn are_equivalent(self, ours: &Value, theirs: &Value) -> bool {
+        let time = |value| StoredTime::from_stored_value(value, self.finished_at);
         if let Some((ours, theirs)) = time(ours).zip(time(theirs)) {
             let mut creation_times = self.creation_times.into_iter().flatten();
             if creation_times.any(|created| theirs.is_copy_of(created)) {
@@ -225,7 +227,7 @@ impl Comparison {
             }
             let offset = (theirs.at - self.finished_at).num_seconds();
             let gap = (ours.at - theirs.at).num_seconds().abs();
-            return ours.form == theirs.form && gap <= time_tolerance(offset);
+            return ours.form == theirs.form && gap <= timestamp_tolerance_seconds(offset);
         }
         // 12.50 and 12.5 are the same amount, and so are 12 and 12.0.
         let is_same_number = (ours.is_f64() || theirs.is_f64())
@@ -246,12 +248,15 @@ mod tests {
     const CREATED: &str = "2026-03-01T11:59:59.321179+00:00";
 
     fn path_of_mismatch(ours: &Value, theirs: &Value) -> Option<String> {
-        let comparison = Comparison {
+        let comparison = ValueComparer {
             finished_at: "2026-03-01T12:00:00Z".parse().unwrap(),
             has_generated_id: false,
-            creation_times: [StoredTime::read(&json!(CREATED), Instant::UNIX_EPOCH), None],
+            creation_times: [
+                StoredTime::from_stored_value(&json!(CREATED), Instant::UNIX_EPOCH),
+                None,
+            ],
         };
-        Some(comparison.mismatch(ours, theirs)?.path.join("."))
+        Some(comparison.first_mismatch(ours, theirs)?.path.join("."))
     }
 
     #[test]
@@ -259,12 +264,15 @@ mod tests {
         let document = json!({"id": 7, "result": {"body": "{\"a\":1,\"b\":2}"}});
         let spaced = json!(r#"{"result": {"body": "{\"b\": 2, \"a\": 1}"}, "id": 7}"#);
         assert_eq!(
-            path_of_mismatch(&spaced, &Encoding::Json.encode(&document)),
+            path_of_mismatch(&spaced, &DocumentEncoding::Json.encode(&document)),
             None
         );
-        for other in [Encoding::Base64, Encoding::Bytes] {
+        for other in [DocumentEncoding::Base64, DocumentEncoding::Bytes] {
             let encoded = other.encode(&document);
-            assert_eq!(decode(&encoded), Some((other, document.clone())));
+            assert_eq!(
+                decode_json_document(&encoded),
+                Some((other, document.clone()))
+            );
             assert_eq!(path_of_mismatch(&spaced, &encoded).as_deref(), Some(""));
         }
         let wrong = json!({"id": 7, "result": {"body": "{\"a\":1,\"b\":\"2\"}"}});

@@ -7,52 +7,69 @@ use payments::evidence::Observed;
 use payments::time::Instant;
 use serde_json::{Value, json};
 
-use crate::changes::{Change, Changes, is_counter, is_status};
-use crate::example::{Origin, describe};
-use crate::history::{History, Operation, Part, Row, Step};
-use crate::report::{Difference, Tally};
-use crate::value::{Comparison, Mismatch, StoredTime, decoded};
-pub use planned::{Nature, PlannedColumn, PlannedRow, PlannedStep, Target};
+use crate::changes::{
+    ColumnChangeOnCompletion, InferredColumnChanges, is_status_column_name, is_version_counter_name,
+};
+use crate::example::{SharedOrCustomerValue, describe_masked_value};
+use crate::history::{
+    OperationRowKind, PaymentHistorySample, RehearsedRecoveryStep, Row, SampledPaymentOperation,
+};
+use crate::report::{RehearsalDifference, RehearsalReportBuilder};
+use crate::value::{StoredTime, ValueComparer, ValueMismatch, decoded_or_original};
+pub use planned::{
+    PlannedColumn, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
+};
 
-/// The operations of one step, rewound to the moment before the service finished them.
-pub struct Scene<'h> {
-    history: &'h History,
-    step: Step,
-    changes: Changes,
-    cases: Vec<Case<'h>>,
+/// The sampled payment operations for one recovery step, rewound to the moment before the service completed them.
+pub struct RecoveryStepRehearsal<'h> {
+    history: &'h PaymentHistorySample,
+    step: RehearsedRecoveryStep,
+    changes: InferredColumnChanges,
+    cases: Vec<RehearsedOperation<'h>>,
 }
 
-struct Case<'h> {
+struct RehearsedOperation<'h> {
     /// The operation's position in the history.
     nth: usize,
-    operation: &'h Operation,
+    operation: &'h SampledPaymentOperation,
     charge: Option<&'h Observed>,
     finished_at: Instant,
-    /// When the record and the payment were created, if they existed before the finish.
+    /// When the idempotency record and the payment row were created, if they existed before the service completed the
+    /// payment.
     creation_times: [Option<StoredTime>; 2],
 }
 
-/// The mismatches of one column, each with its case.
-type Mismatches<'s, 'h> = Vec<(&'s Case<'h>, Mismatch)>;
+/// The mismatches of one column, each with its rehearsed payment operation.
+type ColumnMismatches<'s, 'h> = Vec<(&'s RehearsedOperation<'h>, ValueMismatch)>;
 
-impl<'h> Scene<'h> {
-    /// `charges` has the charge that was found for each operation of the history.
-    pub fn new(history: &'h History, step: Step, charges: &[Option<&'h Observed>]) -> Self {
-        let changes = Changes::learn(history, step.outcome());
+impl<'h> RecoveryStepRehearsal<'h> {
+    /// Prepares the rehearsal of one recovery step. `charges` has the charge that was found for each sampled payment
+    /// operation.
+    pub fn new(
+        history: &'h PaymentHistorySample,
+        step: RehearsedRecoveryStep,
+        charges: &[Option<&'h Observed>],
+    ) -> Self {
+        let changes = InferredColumnChanges::infer_from_past_payments(
+            history,
+            step.resulting_payment_outcome(),
+        );
         let all = history.operations.iter().zip(charges).enumerate();
         let cases = all
             .filter(|(_, (operation, charge))| {
                 let record = &operation.detail.record;
                 // A payment that failed before it reached the provider was not finished as a decline is.
                 let was_sent = charge.is_some() || record.provider_ref.is_some();
-                operation.outcome == step.outcome() && was_sent && !operation.rows.is_empty()
+                operation.outcome == step.resulting_payment_outcome()
+                    && was_sent
+                    && !operation.rows.is_empty()
             })
-            .map(|(nth, (operation, charge))| Case {
+            .map(|(nth, (operation, charge))| RehearsedOperation {
                 nth,
                 operation,
                 charge: *charge,
-                finished_at: changes.finished_at(history, operation),
-                creation_times: [Part::Record, Part::Payment]
+                finished_at: changes.estimate_payment_completion_time(history, operation),
+                creation_times: [OperationRowKind::Record, OperationRowKind::Payment]
                     .map(|part| creation_time(history, operation, part)),
             })
             .collect();
@@ -64,17 +81,18 @@ impl<'h> Scene<'h> {
         }
     }
 
-    /// What the installed function would be given for each operation: the columns of its `p_target`,
-    /// and `p_values` with the rows as they were.
-    pub fn inputs(&self) -> Vec<Value> {
-        let input = |(n, case): (usize, &Case<'_>)| {
+    /// Returns what the installed SQL function would be given for each payment operation: the columns of its
+    /// `p_target`, and `p_values` with the rows as they were before completion.
+    pub fn resume_sql_function_inputs(&self) -> Vec<Value> {
+        let input = |(n, case): (usize, &RehearsedOperation<'_>)| {
             let record = &case.operation.detail.record;
             let money = record.money.clone().or(case.charge.map(Observed::money));
             let charge_id = case.charge.map(|charge| &charge.provider_ref);
-            let payment_row = if self.history.inserts_payment() {
-                case.operation.rows.get(&Part::Payment).cloned()
+            let payment_row = if self.history.inserts_payment_row_on_completion() {
+                case.operation.rows.get(&OperationRowKind::Payment).cloned()
             } else {
-                self.changes.row_before(Part::Payment, case.operation)
+                self.changes
+                    .row_before_payment_completed(OperationRowKind::Payment, case.operation)
             };
             json!({
                 "n": n,
@@ -87,127 +105,149 @@ impl<'h> Scene<'h> {
                 "payment_id": record.payment,
                 "attempt": record.attempt,
                 "p_values": {
-                    "now": StoredTime::zoned(case.finished_at).to_value(),
+                    "now": StoredTime::from_zoned_timestamp(case.finished_at).to_value(),
                     "ref": charge_id.or(record.provider_ref.as_ref()),
-                    "reason": case.charge.filter(|_| self.step == Step::Fail).map(|charge| &charge.raw),
-                    "record": self.changes.row_before(Part::Record, case.operation),
+                    "reason": case.charge.filter(|_| self.step == RehearsedRecoveryStep::Fail).map(|charge| &charge.raw),
+                    "record": self.changes.row_before_payment_completed(OperationRowKind::Record, case.operation),
                     "payment_row": payment_row,
-                    "order_row": self.changes.row_before(Part::Order, case.operation),
+                    "order_row": self.changes.row_before_payment_completed(OperationRowKind::Order, case.operation),
                 },
             })
         };
         self.cases.iter().enumerate().map(input).collect()
     }
 
-    pub fn compare(&self, planned: &PlannedStep, tally: &mut Tally<'_>) {
+    pub fn compare_planned_writes(
+        &self,
+        planned: &PlannedRecoveryWrites,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
         if self.cases.is_empty() {
-            return self.not_judged(
+            return self.add_inconclusive_note(
                 "all of it, because no sampled payment has its outcome",
                 tally,
             );
         }
         for case in &self.cases {
-            tally.compared_writes(case.nth);
+            tally.mark_writes_compared(case.nth);
         }
         for row in &planned.rows {
             match &row.target {
-                Target::Update(part) => self.compare_written(row, *part, tally),
-                Target::InsertPayment => self.compare_written(row, Part::Payment, tally),
-                Target::Insert(Ok(theirs)) => self.compare_inserted(row, theirs, tally),
-                Target::Insert(Err(why)) => {
-                    self.not_judged(&format!("the new row of {}: {why}", row.table), tally);
+                PlannedWriteTarget::Update(part) => self.compare_written_columns(row, *part, tally),
+                PlannedWriteTarget::InsertPayment => {
+                    self.compare_written_columns(row, OperationRowKind::Payment, tally);
+                }
+                PlannedWriteTarget::Insert(Ok(theirs)) => {
+                    self.compare_inserted_row(row, theirs, tally);
+                }
+                PlannedWriteTarget::Insert(Err(why)) => {
+                    self.add_inconclusive_note(
+                        &format!("the new row of {}: {why}", row.table),
+                        tally,
+                    );
                 }
             }
         }
         for (part, table) in &self.history.tables {
-            self.compare_left_alone(planned, *part, table, tally);
+            self.compare_unwritten_columns(planned, *part, table, tally);
         }
         for (table, was_written) in &planned.omitted {
-            self.compare_omitted(planned, table, was_written, tally);
+            self.report_insert_missing_from_resume(planned, table, was_written, tally);
         }
     }
 
-    /// Notes that `[finish]` does not write this step, so that only its look-ups were rehearsed.
-    pub fn note_unwritten_step(&self, tally: &mut Tally<'_>) {
-        let mut operations = self.history.with_outcome(self.step.outcome());
+    /// Notes that `[finish]` configures no writes for this recovery step, so that only its provider look-ups were
+    /// rehearsed.
+    pub fn note_recovery_step_not_enabled(&self, tally: &mut RehearsalReportBuilder<'_>) {
+        let mut operations = self
+            .history
+            .operations_with_outcome(self.step.resulting_payment_outcome());
         if operations
             .next()
             .is_some_and(|one| one.detail.terms.application.is_none())
         {
-            self.not_judged(
+            self.add_inconclusive_note(
                 "what a resume would write, because that step is not turned on",
                 tally,
             );
         }
     }
 
-    fn not_judged(&self, what: &str, tally: &mut Tally<'_>) {
-        tally.note(format!("[finish.{}]: {what}", self.step.as_str()));
+    fn add_inconclusive_note(&self, what: &str, tally: &mut RehearsalReportBuilder<'_>) {
+        tally.add_inconclusive_note(format!("[finish.{}]: {what}", self.step.as_str()));
     }
 
-    fn compare_written(&self, row: &PlannedRow, part: Part, tally: &mut Tally<'_>) {
+    fn compare_written_columns(
+        &self,
+        row: &PlannedRow,
+        part: OperationRowKind,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
         let table = self.history.tables.get(&part);
         for column in &row.columns {
-            let Some(values) = self.values_of(row, column, tally) else {
+            let Some(values) = self.comparable_column_values(row, column, tally) else {
                 continue;
             };
-            let role = table.and_then(|table| table.role_of(&column.name));
+            let role = table.and_then(|table| table.role_of_column(&column.name));
             let mismatches = self.cases.iter().zip(values).filter_map(|(case, ours)| {
-                let theirs = case.operation.row(part)?.get(&column.name)?;
-                let mismatch = case.mismatch(column, ours, theirs)?;
+                let theirs = case
+                    .operation
+                    .row_showing_outcome(part)?
+                    .get(&column.name)?;
+                let mismatch = case.column_mismatch(column, ours, theirs)?;
                 let is_explained =
-                    self.was_changed_later(part, &column.name, role, case, &mismatch)
-                        || self.is_counter(part, &column.name, ours, theirs);
+                    self.is_mismatch_from_later_update(part, &column.name, role, case, &mismatch)
+                        || self.is_counter_increment(part, &column.name, ours, theirs);
                 (!is_explained).then_some((case, mismatch))
             });
-            let mismatches: Mismatches<'_, '_> = mismatches.collect();
-            self.report_written(row, &column.name, &mismatches, tally);
+            let mismatches: ColumnMismatches<'_, '_> = mismatches.collect();
+            self.report_written_mismatches(row, &column.name, &mismatches, tally);
         }
     }
 
     /// Returns the values of a column, unless they cannot be compared.
-    fn values_of<'c>(
+    fn comparable_column_values<'c>(
         &self,
         row: &PlannedRow,
         column: &'c PlannedColumn,
-        tally: &mut Tally<'_>,
+        tally: &mut RehearsalReportBuilder<'_>,
     ) -> Option<&'c [Value]> {
         let why = match &column.values {
-            Ok(_) if column.nature == Nature::AboutResume => return None,
+            Ok(_) if column.nature == PlannedValueKind::AboutResume => return None,
             Ok(values) => return Some(values),
             Err(why) => why,
         };
-        let difference = Difference {
+        let difference = RehearsalDifference {
             detail: format!(
                 "The value of {} cannot be computed or stored: {why}.",
                 column.name
             ),
             fix: format!(
                 "{}: correct the value of {}.",
-                self.history.place(row.line),
+                self.history.config_location(row.line),
                 column.name
             ),
-            ..self.difference(&row.table, Some(&column.name))
+            ..self.new_difference(&row.table, Some(&column.name))
         };
-        tally.differ(self.cases.iter().map(|case| case.nth), difference);
+        tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
         None
     }
 
-    /// Whether the row has moved on since: it was touched again, or its order was shipped.
-    fn was_changed_later(
+    /// Whether a mismatch is explained by a later change of the row: it was updated again, or its order was shipped.
+    fn is_mismatch_from_later_update(
         &self,
-        part: Part,
+        part: OperationRowKind,
         column: &str,
         role: Option<&str>,
-        case: &Case<'_>,
-        mismatch: &Mismatch,
+        case: &RehearsedOperation<'_>,
+        mismatch: &ValueMismatch,
     ) -> bool {
-        let time = |value| StoredTime::read(value, case.finished_at);
+        let time = |value| StoredTime::from_stored_value(value, case.finished_at);
         if let Some((ours, theirs)) = time(&mismatch.ours).zip(time(&mismatch.theirs)) {
             let name = column.to_lowercase();
             let is_last_change =
                 role == Some("updated_at") || name.contains("updated") || name.contains("modified");
-            let offset = ours.instant(case.operation.utc_offset) - case.finished_at;
+            let offset = ours.utc_instant(case.operation.utc_offset) - case.finished_at;
             return is_last_change && offset.num_seconds().abs() <= 1 && theirs.form == ours.form;
         }
         let Some(table) = self.history.tables.get(&part) else {
@@ -220,7 +260,10 @@ impl<'h> Scene<'h> {
                 .is_some_and(|word| table.paid_statuses.iter().any(|paid| paid == word));
             is_mapped
                 || cases.any(|case| {
-                    case.operation.row(part).and_then(|row| row.get(column)) == Some(value)
+                    case.operation
+                        .row_showing_outcome(part)
+                        .and_then(|row| row.get(column))
+                        == Some(value)
                 })
         };
         let is_unfinished = table
@@ -228,41 +271,59 @@ impl<'h> Scene<'h> {
             .iter()
             .any(|row| row.values.get(column) == Some(&mismatch.ours));
         // An order's status goes on changing, and several statuses of a payment may mean the same.
-        let names_status = role == Some("status") || (part == Part::Order && is_status(column));
-        names_status && part != Part::Record && !is_unfinished && is_paid_status(&mismatch.ours)
+        let names_status = role == Some("status")
+            || (part == OperationRowKind::Order && is_status_column_name(column));
+        names_status
+            && part != OperationRowKind::Record
+            && !is_unfinished
+            && is_paid_status(&mismatch.ours)
     }
 
-    /// Whether both raise a counter. Its value before the service's write is not known for each row.
-    fn is_counter(&self, part: Part, column: &str, ours: &Value, theirs: &Value) -> bool {
-        let before = match self.changes.of(part, column) {
-            Change::Set { before } => before,
-            Change::Kept | Change::Unclear => theirs,
-            Change::Moved { .. } | Change::Keys(_) => return false,
+    /// Whether both the resume and the service increment a version counter in this column. The counter's value before
+    /// the service's write is not known for each row.
+    fn is_counter_increment(
+        &self,
+        part: OperationRowKind,
+        column: &str,
+        ours: &Value,
+        theirs: &Value,
+    ) -> bool {
+        let before = match self.changes.for_column(part, column) {
+            ColumnChangeOnCompletion::Set { before } => before,
+            ColumnChangeOnCompletion::Kept | ColumnChangeOnCompletion::Unclear => theirs,
+            ColumnChangeOnCompletion::Moved { .. } | ColumnChangeOnCompletion::Keys(_) => {
+                return false;
+            }
         };
         let raised = before.as_i64().and_then(|before| before.checked_add(1));
-        is_counter(column) && raised.is_some() && ours.as_i64() == raised
+        is_version_counter_name(column) && raised.is_some() && ours.as_i64() == raised
     }
 
-    fn compare_inserted(&self, row: &PlannedRow, theirs: &[Vec<Row>], tally: &mut Tally<'_>) {
+    fn compare_inserted_row(
+        &self,
+        row: &PlannedRow,
+        theirs: &[Vec<Row>],
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
         if theirs.iter().all(Vec::is_empty) {
             let why = format!(
                 "the new row of {0}, because {0} has no row about these payments any more",
                 row.table
             );
-            return self.not_judged(&why, tally);
+            return self.add_inconclusive_note(&why, tally);
         }
         let columns: Vec<(&PlannedColumn, &[Value])> = row
             .columns
             .iter()
-            .filter_map(|column| Some((column, self.values_of(row, column, tally)?)))
+            .filter_map(|column| Some((column, self.comparable_column_values(row, column, tally)?)))
             .collect();
-        let mut by_column: Vec<Mismatches<'_, '_>> = vec![Vec::new(); columns.len()];
+        let mut by_column: Vec<ColumnMismatches<'_, '_>> = vec![Vec::new(); columns.len()];
         for (position, (case, candidates)) in self.cases.iter().zip(theirs).enumerate() {
-            let compare = |candidate: &Row| -> Vec<Option<Mismatch>> {
+            let compare = |candidate: &Row| -> Vec<Option<ValueMismatch>> {
                 let of_column = |(column, values): &(&PlannedColumn, &[Value])| {
                     let theirs = candidate.get(&column.name)?;
-                    let mismatch = case.mismatch(column, values.get(position)?, theirs);
-                    mismatch.filter(|_| !tracks_delivery(&column.name))
+                    let mismatch = case.column_mismatch(column, values.get(position)?, theirs);
+                    mismatch.filter(|_| !is_delivery_tracking_column(&column.name))
                 };
                 columns.iter().map(of_column).collect()
             };
@@ -275,83 +336,94 @@ impl<'h> Scene<'h> {
             }
         }
         for ((column, _), mismatches) in columns.iter().zip(&by_column) {
-            self.report_written(row, &column.name, mismatches, tally);
+            self.report_written_mismatches(row, &column.name, mismatches, tally);
         }
     }
 
-    fn report_written(
+    fn report_written_mismatches(
         &self,
         row: &PlannedRow,
         column: &str,
-        mismatches: &Mismatches<'_, '_>,
-        tally: &mut Tally<'_>,
+        mismatches: &ColumnMismatches<'_, '_>,
+        tally: &mut RehearsalReportBuilder<'_>,
     ) {
-        let Some((case, [place, ours, theirs])) = example(column, mismatches) else {
+        let Some((case, [place, ours, theirs])) = describe_first_mismatch(column, mismatches)
+        else {
             return;
         };
-        let difference = Difference {
+        let difference = RehearsalDifference {
             detail: format!(
                 "For {}, a resume would write {ours} to {place}, and your service wrote {theirs}.",
                 case.operation.label()
             ),
             fix: format!(
                 "{}: change the value of {column}.",
-                self.history.place(row.line)
+                self.history.config_location(row.line)
             ),
-            ..self.difference(&row.table, Some(column))
+            ..self.new_difference(&row.table, Some(column))
         };
-        tally.differ(mismatches.iter().map(|(case, _)| case.nth), difference);
+        tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
 
-    fn difference(&self, table: &str, column: Option<&str>) -> Difference {
-        Difference {
+    fn new_difference(&self, table: &str, column: Option<&str>) -> RehearsalDifference {
+        RehearsalDifference {
             table: table.to_owned(),
             column: column.map(str::to_owned),
             step: Some(self.step),
-            ..Difference::default()
+            ..RehearsalDifference::default()
         }
     }
 }
 
-impl Case<'_> {
-    fn comparison(&self) -> Comparison {
-        Comparison {
+impl RehearsedOperation<'_> {
+    fn value_comparer(&self) -> ValueComparer {
+        ValueComparer {
             finished_at: self.finished_at,
             has_generated_id: false,
             creation_times: [None; 2],
         }
     }
 
-    fn mismatch(&self, column: &PlannedColumn, ours: &Value, theirs: &Value) -> Option<Mismatch> {
-        if column.nature == Nature::NeedsCharge && self.charge.is_none() {
+    fn column_mismatch(
+        &self,
+        column: &PlannedColumn,
+        ours: &Value,
+        theirs: &Value,
+    ) -> Option<ValueMismatch> {
+        if column.nature == PlannedValueKind::NeedsCharge && self.charge.is_none() {
             return None;
         }
-        let mut comparison = Comparison {
-            has_generated_id: column.nature != Nature::Exact,
-            ..self.comparison()
+        let mut comparison = ValueComparer {
+            has_generated_id: column.nature != PlannedValueKind::Exact,
+            ..self.value_comparer()
         };
         // A column such as `updated_at` may just never have been touched, but a response repeats a time on purpose.
-        if decoded(theirs).is_object() {
+        if decoded_or_original(theirs).is_object() {
             comparison.creation_times = self.creation_times;
         }
-        comparison.mismatch(ours, theirs)
+        comparison.first_mismatch(ours, theirs)
     }
 }
 
-fn creation_time(history: &History, operation: &Operation, part: Part) -> Option<StoredTime> {
-    if part == Part::Payment && history.inserts_payment() {
+fn creation_time(
+    history: &PaymentHistorySample,
+    operation: &SampledPaymentOperation,
+    part: OperationRowKind,
+) -> Option<StoredTime> {
+    if part == OperationRowKind::Payment && history.inserts_payment_row_on_completion() {
         return None;
     }
     let mut columns = history.tables.get(&part)?.columns.iter();
     let column = columns.find(|column| column.role.as_deref() == Some("created_at"))?;
-    let value = operation.row(part)?.get(&column.name)?;
-    StoredTime::read(value, operation.detail.record.created_at)
+    let value = operation.row_showing_outcome(part)?.get(&column.name)?;
+    StoredTime::from_stored_value(value, operation.detail.record.created_at)
 }
 
 /// Whether a column of an outbox row changes when the row is sent.
-fn tracks_delivery(column: &str) -> bool {
-    const NAMES: &[&str] = &["status", "state", "attempts", "retries", "retry_count"];
-    const PREFIXES: &[&str] = &[
+fn is_delivery_tracking_column(column: &str) -> bool {
+    const DELIVERY_COLUMN_NAMES: &[&str] =
+        &["status", "state", "attempts", "retries", "retry_count"];
+    const DELIVERY_COLUMN_PREFIXES: &[&str] = &[
         "published",
         "processed",
         "sent",
@@ -360,25 +432,29 @@ fn tracks_delivery(column: &str) -> bool {
         "locked",
     ];
     let name = column.to_lowercase();
-    NAMES.contains(&name.as_str()) || PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+    DELIVERY_COLUMN_NAMES.contains(&name.as_str())
+        || DELIVERY_COLUMN_PREFIXES
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
 }
 
-/// Returns the first case, and descriptions of its place, our value and the service's.
-fn example<'s, 'h>(
+/// Returns the first mismatching operation, with descriptions of where the mismatch is, of our value and of the
+/// service's value.
+fn describe_first_mismatch<'s, 'h>(
     column: &str,
-    mismatches: &Mismatches<'s, 'h>,
-) -> Option<(&'s Case<'h>, [String; 3])> {
+    mismatches: &ColumnMismatches<'s, 'h>,
+) -> Option<(&'s RehearsedOperation<'h>, [String; 3])> {
     let (case, first) = mismatches.first()?;
-    let shown = |side: fn(&Mismatch) -> &Value| {
+    let shown = |side: fn(&ValueMismatch) -> &Value| {
         let same = mismatches
             .iter()
             .filter(|(_, other)| side(other) == side(first));
-        let origin = if same.count() >= 2 || is_status(column) {
-            Origin::Shared
+        let origin = if same.count() >= 2 || is_status_column_name(column) {
+            SharedOrCustomerValue::Shared
         } else {
-            Origin::Own
+            SharedOrCustomerValue::Own
         };
-        describe(
+        describe_masked_value(
             side(first),
             origin,
             case.finished_at,

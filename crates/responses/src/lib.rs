@@ -15,35 +15,38 @@ pub mod prometheus;
 pub mod split;
 pub mod tally;
 
-use monitor::snapshot::Offender;
-use payments::rates::Rates;
+use monitor::snapshot::RejectedClient;
+use payments::rates::ResponseCountsPerMinute;
 use payments::time::Seconds;
 
-pub use key_in_use::KeyInUse;
+pub use key_in_use::KeyInUseStatuses;
 
-/// How far back the counts go.
-const HOUR: Seconds = Seconds(3_600);
+/// How far back in time HTTP responses are counted.
+const RESPONSE_COUNT_WINDOW: Seconds = Seconds(3_600);
 
-/// The counts of one source at one moment.
+/// The HTTP response counts from one access log or Prometheus server at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Counts {
-    pub rates: Rates,
+pub struct HttpResponseCounts {
+    pub rates: ResponseCountsPerMinute,
     /// The clients, routes and keys that got 409 or 422 lately, the most frequent first.
-    pub offenders: Vec<Offender>,
+    pub offenders: Vec<RejectedClient>,
     /// The commonest reason why lines of the last hour could not be parsed.
-    pub commonest_fault: Option<line::Fault>,
+    pub commonest_fault: Option<line::LogLineError>,
 }
 
-/// How many offenders are listed, and for how far back. A table of responses has the same limits.
-const OFFENDERS_LISTED: usize = 50;
-const OFFENDERS_WINDOW: Seconds = Seconds(900);
+/// The most clients that are listed for getting 409 or 422 responses; `REJECTED_CLIENTS_WINDOW` says how far back they
+/// go. A database table of responses has the same limits.
+const MAX_REJECTED_CLIENTS_LISTED: usize = 50;
+const REJECTED_CLIENTS_WINDOW: Seconds = Seconds(900);
 
-/// The placeholder for a scope or a route that the source does not have.
-pub const ABSENT: &str = "-";
+/// The placeholder for a client's scope or route when the log or the metrics do not have one.
+pub const MISSING_VALUE_PLACEHOLDER: &str = "-";
 
-fn most_frequent(offenders: impl IntoIterator<Item = Offender>) -> Vec<Offender> {
-    let mut offenders: Vec<Offender> = offenders.into_iter().collect();
+fn most_often_rejected_clients(
+    offenders: impl IntoIterator<Item = RejectedClient>,
+) -> Vec<RejectedClient> {
+    let mut offenders: Vec<RejectedClient> = offenders.into_iter().collect();
     offenders.sort_by_key(|one| std::cmp::Reverse(one.conflicts.saturating_add(one.mismatches)));
-    offenders.truncate(OFFENDERS_LISTED);
+    offenders.truncate(MAX_REJECTED_CLIENTS_LISTED);
     offenders
 }

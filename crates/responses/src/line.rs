@@ -11,18 +11,18 @@ use payments::time::{Instant, Seconds};
 
 use crate::split::RawLine;
 
-pub use fields::{Field, FieldNames};
-pub use time::Zone;
+pub use fields::{AccessLogField, ConfiguredLogFieldNames};
+pub use time::AssumedTimeZone;
 
 /// How far a line's time may lie ahead of our clock.
-const CLOCK_SKEW: Seconds = Seconds(120);
+const MAX_CLOCK_SKEW: Seconds = Seconds(120);
 
 /// The most characters that are kept of a method, a path, a key or a scope.
-const LONGEST_VALUE: usize = 255;
+const MAX_FIELD_CHARS: usize = 255;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Format {
+pub enum AccessLogFormat {
     /// Detected for each line.
     #[default]
     Auto,
@@ -41,23 +41,24 @@ pub struct Response {
     pub path: Option<String>,
     pub key: Option<String>,
     pub scope: Option<String>,
-    /// Whether it was a stored response that the service sent again.
+    /// Whether the response was a stored one that the service sent again.
     pub is_replay: bool,
 }
 
 /// The content of a well-formed line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Entry {
+pub enum ParsedLogLine {
     Response(Response),
     /// A line that names an HTTP method and no status, as when a request begins.
     Request,
-    /// Any other message of the application.
+    /// The log line is an application message that is neither a request nor a response.
     Message,
 }
 
-/// Why a line could not be parsed. The text follows the words "most often" and says what to set.
+/// The reason why a line could not be parsed. The message is written to follow the words "most often", and says what to
+/// set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Fault {
+pub enum LogLineError {
     #[error("the line is not in the combined, logfmt or JSON format")]
     UnknownFormat,
     #[error("the line is not in the format that `format` names")]
@@ -100,58 +101,61 @@ pub enum Fault {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Parser {
-    pub format: Format,
-    pub fields: FieldNames,
-    /// The zone of times that name none. Without it, such lines are not parsed.
-    pub zone: Option<Zone>,
+pub struct AccessLogParser {
+    pub format: AccessLogFormat,
+    pub fields: ConfiguredLogFieldNames,
+    /// The time zone that is assumed for timestamps without one. If it is `None`, such lines are not parsed.
+    pub zone: Option<AssumedTimeZone>,
 }
 
-impl Parser {
-    pub fn parse(&self, line: RawLine<'_>, now: Instant) -> Result<Entry, Fault> {
+impl AccessLogParser {
+    pub fn parse(&self, line: RawLine<'_>, now: Instant) -> Result<ParsedLogLine, LogLineError> {
         let RawLine::Whole(bytes) = line else {
-            return Err(Fault::TooLong);
+            return Err(LogLineError::TooLong);
         };
         let text = String::from_utf8_lossy(bytes);
-        let entry = match json::unwrap_docker(&text) {
+        let entry = match json::unwrap_docker_log_line(&text) {
             Some(inner) => self.parse_text(&inner),
             None => self.parse_text(&text),
         }?;
-        if let Entry::Response(response) = &entry
-            && response.at > CLOCK_SKEW.after(now)
+        if let ParsedLogLine::Response(response) = &entry
+            && response.at > MAX_CLOCK_SKEW.after(now)
         {
-            return Err(Fault::Future);
+            return Err(LogLineError::Future);
         }
         Ok(entry)
     }
 
-    /// Each format returns `None` for a line that does not have its shape.
-    fn parse_text(&self, text: &str) -> Result<Entry, Fault> {
+    /// Parses a line in the configured format, or tries each format if that is `Auto`. A format's parser returns `None`
+    /// for a line that does not have its shape.
+    fn parse_text(&self, text: &str) -> Result<ParsedLogLine, LogLineError> {
         let parsed = match self.format {
-            Format::Auto => {
-                let detected = json::parse(text, self)
-                    .or_else(|| combined::parse(text, self.zone))
-                    .or_else(|| untimed::parse(text, self.zone))
-                    .or_else(|| logfmt::parse(text, self))
-                    .or_else(|| untimed::is_uvicorn_message(text).then_some(Ok(Entry::Message)));
-                return detected.unwrap_or(Err(Fault::UnknownFormat));
+            AccessLogFormat::Auto => {
+                let detected = json::parse_json_line(text, self)
+                    .or_else(|| combined::parse_combined_line(text, self.zone))
+                    .or_else(|| untimed::parse_uvicorn_or_morgan_line(text, self.zone))
+                    .or_else(|| logfmt::parse_logfmt_line(text, self))
+                    .or_else(|| {
+                        untimed::is_uvicorn_message(text).then_some(Ok(ParsedLogLine::Message))
+                    });
+                return detected.unwrap_or(Err(LogLineError::UnknownFormat));
             }
-            Format::Combined => combined::parse(text, self.zone),
-            Format::Logfmt => logfmt::parse(text, self),
-            Format::Json => json::parse(text, self),
+            AccessLogFormat::Combined => combined::parse_combined_line(text, self.zone),
+            AccessLogFormat::Logfmt => logfmt::parse_logfmt_line(text, self),
+            AccessLogFormat::Json => json::parse_json_line(text, self),
         };
-        parsed.unwrap_or(Err(Fault::OtherFormat))
+        parsed.unwrap_or(Err(LogLineError::OtherFormat))
     }
 }
 
 /// Reads `409` or `409 Conflict`. Envoy and HTTP clients write 0 when no response was sent.
-pub(crate) fn parse_status(text: &str) -> Option<u16> {
+pub(crate) fn parse_http_status(text: &str) -> Option<u16> {
     let digits = text.split(' ').next().filter(|digits| digits.len() == 3)?;
     digits.parse().ok().filter(|code| (100..600).contains(code))
 }
 
 /// Splits `POST /payments HTTP/1.1` into its method and its target.
-fn split_request(request: &str) -> Option<(&str, &str)> {
+fn split_request_line(request: &str) -> Option<(&str, &str)> {
     let mut words = request.split(' ');
     let method = words.next()?;
     let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
@@ -159,17 +163,17 @@ fn split_request(request: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns the path of a request target or of a whole URL.
-fn path_of(target: &str) -> String {
+fn request_path(target: &str) -> String {
     let target = target.split(['?', '#']).next().unwrap_or_default();
     match target.split_once("://") {
         Some((_, rest)) if !target.starts_with('/') => {
             let path = rest.split_once('/').map_or("", |(_, path)| path);
-            shortened(&format!("/{path}"))
+            truncate_field_value(&format!("/{path}"))
         }
-        Some(_) | None => shortened(target),
+        Some(_) | None => truncate_field_value(target),
     }
 }
 
-pub(crate) fn shortened(text: &str) -> String {
-    text.chars().take(LONGEST_VALUE).collect()
+pub(crate) fn truncate_field_value(text: &str) -> String {
+    text.chars().take(MAX_FIELD_CHARS).collect()
 }

@@ -11,17 +11,17 @@ use reqwest::{Client, redirect, retry};
 use secrecy::{ExposeSecret as _, SecretString};
 use serde::Deserialize;
 
-use crate::{Counts, HOUR};
+use crate::{HttpResponseCounts, RESPONSE_COUNT_WINDOW};
 
-pub use address::{Address, AddressError, PlainHttp};
+pub use address::{Address, AddressError, PlainHttpPolicy};
 
 /// The largest response that is read. It holds an hour of about 5,000 series.
-pub const LARGEST_BODY: usize = 8 * 1024 * 1024;
+pub const MAX_BODY_BYTES: usize = 8 * 1024 * 1024;
 
 /// The meaning of a query's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Values {
+pub enum MetricValueKind {
     /// Counters, which only grow until their process restarts.
     Counter,
     /// Responses per second, as `rate` returns them.
@@ -34,21 +34,21 @@ pub enum Values {
 pub struct Query {
     pub address: Address,
     pub expression: String,
-    pub values: Values,
+    pub values: MetricValueKind,
     /// The label that holds the HTTP status. Without it, the common names are tried.
     pub status_label: Option<String>,
-    pub key_in_use: crate::KeyInUse,
+    pub key_in_use: crate::KeyInUseStatuses,
 }
 
 /// Whether an expression only selects series, such as `http_requests_total{job="payments"}`.
-pub fn is_selector(expression: &str) -> bool {
+pub fn is_plain_series_selector(expression: &str) -> bool {
     let expression = expression.trim();
     let (name, labels) = expression.split_once('{').unwrap_or((expression, "}"));
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
     name.trim_end().chars().all(is_name) && labels.ends_with('}')
 }
 
-/// Why Prometheus gives no counts. The text follows the name of the server.
+/// The reason why Prometheus gives no counts. The message is written to follow the name of the server.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
     #[error("cannot be queried without the system's CA certificates. Install ca-certificates")]
@@ -97,8 +97,8 @@ pub enum QueryError {
 }
 
 #[derive(Deserialize)]
-struct Envelope {
-    data: Option<Matrix>,
+struct PrometheusApiResponse {
+    data: Option<RangeQueryResult>,
     error: Option<String>,
     #[serde(default)]
     warnings: Vec<String>,
@@ -108,19 +108,19 @@ struct Envelope {
 }
 
 #[derive(Deserialize)]
-struct Matrix {
+struct RangeQueryResult {
     result: Vec<series::Series>,
 }
 
 /// A client that sends one GET request to one address, and follows no redirect.
 #[derive(Debug)]
-pub struct Prometheus {
+pub struct PrometheusClient {
     client: Client,
     query: Query,
     token: Option<SecretString>,
 }
 
-impl Prometheus {
+impl PrometheusClient {
     pub fn new(
         query: Query,
         token: Option<SecretString>,
@@ -146,16 +146,21 @@ impl Prometheus {
         })
     }
 
-    /// The counts of the hour that ends at `now`. `name` describes the server for people.
-    pub async fn counts(&self, name: &str, now: Instant) -> Result<Counts, QueryError> {
-        let (status, body) = self.fetch(now).await?;
-        let envelope: Envelope =
+    /// Queries Prometheus for the HTTP response counts of the hour that ends at `now`. `name` is the server's display
+    /// name.
+    pub async fn query_response_counts(
+        &self,
+        name: &str,
+        now: Instant,
+    ) -> Result<HttpResponseCounts, QueryError> {
+        let (status, body) = self.send_range_query(now).await?;
+        let envelope: PrometheusApiResponse =
             serde_json::from_slice(&body).map_err(|_| QueryError::NotPrometheus(status))?;
         if let Some(error) = envelope.error {
-            return Err(QueryError::Rejected(self.quotable(&error)));
+            return Err(QueryError::Rejected(self.sanitize_server_text(&error)));
         }
         if let Some(warning) = envelope.warnings.first() {
-            return Err(QueryError::Partial(self.quotable(warning)));
+            return Err(QueryError::Partial(self.sanitize_server_text(warning)));
         }
         if envelope.is_partial {
             return Err(QueryError::Partial(
@@ -164,29 +169,38 @@ impl Prometheus {
         }
         let matrix = envelope.data.filter(|_| status == 200);
         let matrix = matrix.ok_or(QueryError::NotPrometheus(status))?;
-        series::count(&matrix.result, &self.query, name, now).map_err(|error| {
+        series::count_responses_in_series(&matrix.result, &self.query, name, now).map_err(|error| {
             if let QueryError::NoStatus(labels) = &error {
-                QueryError::NoStatus(self.quotable(labels))
+                QueryError::NoStatus(self.sanitize_server_text(labels))
             } else {
                 error
             }
         })
     }
 
-    async fn fetch(&self, now: Instant) -> Result<(u16, Vec<u8>), QueryError> {
-        let mut request = self.client.get(self.query.address.query_range()).query(&[
-            ("query", self.query.expression.clone()),
-            ("start", HOUR.before(now).timestamp().to_string()),
-            ("end", now.timestamp().to_string()),
-            ("step", series::STEP.to_string()),
-        ]);
+    async fn send_range_query(&self, now: Instant) -> Result<(u16, Vec<u8>), QueryError> {
+        let mut request = self
+            .client
+            .get(self.query.address.range_query_url())
+            .query(&[
+                ("query", self.query.expression.clone()),
+                (
+                    "start",
+                    RESPONSE_COUNT_WINDOW.before(now).timestamp().to_string(),
+                ),
+                ("end", now.timestamp().to_string()),
+                ("step", series::QUERY_STEP_SECONDS.to_string()),
+            ]);
         if let Some(token) = &self.token {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.expose_secret()))
                 .map_err(|_| QueryError::TokenUnusable)?;
             value.set_sensitive(true);
             request = request.header(AUTHORIZATION, value);
         }
-        let mut response = request.send().await.map_err(|error| classify(&error))?;
+        let mut response = request
+            .send()
+            .await
+            .map_err(|error| classify_transport_error(&error))?;
         let status = response.status().as_u16();
         match status {
             300..=399 => return Err(QueryError::Redirected),
@@ -194,8 +208,12 @@ impl Prometheus {
             _ => {}
         }
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| classify(&error))? {
-            if body.len().saturating_add(chunk.len()) > LARGEST_BODY {
+        while let Some(chunk) = response
+            .chunk()
+            .await
+            .map_err(|error| classify_transport_error(&error))?
+        {
+            if body.len().saturating_add(chunk.len()) > MAX_BODY_BYTES {
                 return Err(QueryError::TooLarge);
             }
             body.extend_from_slice(&chunk);
@@ -204,16 +222,16 @@ impl Prometheus {
     }
 
     /// Shortens a text of the server, and removes the token in case the server repeats it.
-    fn quotable(&self, text: &str) -> String {
+    fn sanitize_server_text(&self, text: &str) -> String {
         let text = match &self.token {
             Some(token) => text.replace(token.expose_secret(), "<secret>"),
             None => text.to_owned(),
         };
-        crate::line::shortened(&text)
+        crate::line::truncate_field_value(&text)
     }
 }
 
-fn classify(error: &reqwest::Error) -> QueryError {
+fn classify_transport_error(error: &reqwest::Error) -> QueryError {
     if error.is_timeout() {
         QueryError::TimedOut
     } else if error.is_connect() {

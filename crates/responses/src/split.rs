@@ -1,13 +1,13 @@
 //! Splits a stream of bytes into lines of bounded length.
 
 /// The longest line that is parsed, in bytes.
-pub const LONGEST_LINE: usize = 64 * 1024;
+pub const MAX_LINE_BYTES: usize = 64 * 1024;
 
 /// One line of a log, without its line ending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RawLine<'a> {
     Whole(&'a [u8]),
-    /// The line was longer than [`LONGEST_LINE`] and was discarded.
+    /// The line was longer than [`MAX_LINE_BYTES`] and was discarded.
     TooLong,
 }
 
@@ -22,14 +22,14 @@ enum SplitState {
 
 /// Holds back a half-written line until its end arrives.
 #[derive(Debug, Default)]
-pub struct Splitter {
+pub struct LineSplitter {
     partial: Vec<u8>,
     state: SplitState,
 }
 
-impl Splitter {
+impl LineSplitter {
     /// A splitter for a stream that begins in the middle of a line.
-    pub fn mid_line() -> Self {
+    pub fn starting_mid_line() -> Self {
         Self {
             partial: Vec::new(),
             state: SplitState::Skipping,
@@ -40,16 +40,16 @@ impl Splitter {
     pub fn push(&mut self, bytes: &[u8], mut each: impl FnMut(RawLine<'_>)) {
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             if let Some(end) = piece.strip_suffix(b"\n") {
-                self.collect(end);
-                self.finish(&mut each);
+                self.append_to_partial_line(end);
+                self.finish_line(&mut each);
             } else {
-                self.collect(piece);
+                self.append_to_partial_line(piece);
             }
         }
     }
 
     /// Ends the current line. Call it when the stream has ended without a line ending.
-    pub fn finish(&mut self, mut each: impl FnMut(RawLine<'_>)) {
+    pub fn finish_line(&mut self, mut each: impl FnMut(RawLine<'_>)) {
         let line = self.partial.trim_ascii();
         match std::mem::take(&mut self.state) {
             SplitState::Collecting if !line.is_empty() => each(RawLine::Whole(line)),
@@ -59,7 +59,7 @@ impl Splitter {
         self.partial.clear();
     }
 
-    fn collect(&mut self, mut bytes: &[u8]) {
+    fn append_to_partial_line(&mut self, mut bytes: &[u8]) {
         if self.state != SplitState::Collecting {
             return;
         }
@@ -69,7 +69,7 @@ impl Splitter {
                 bytes = rest;
             }
         }
-        if self.partial.len().saturating_add(bytes.len()) > LONGEST_LINE {
+        if self.partial.len().saturating_add(bytes.len()) > MAX_LINE_BYTES {
             self.state = SplitState::TooLong;
         } else {
             self.partial.extend_from_slice(bytes);

@@ -4,7 +4,7 @@ use payments::money::{Currency, Money};
 
 /// The character before the decimals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mark {
+pub enum DecimalMark {
     Point,
     Comma,
 }
@@ -12,21 +12,21 @@ pub enum Mark {
 /// What is known about a file's decimal mark. It decides amounts such as `12,050`, which are valid
 /// with either mark.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Decimals {
+pub enum DecimalMarkEvidence {
     #[default]
     Unknown,
     /// Commas separate the fields, so the file probably has a decimal point.
     CommaSeparated,
-    /// Other amounts of the file are valid only with this mark.
-    Seen(Mark),
-    /// The file has amounts with each mark.
+    /// Other amounts in the file are valid only with this decimal mark.
+    Seen(DecimalMark),
+    /// The file has amounts with a decimal point and amounts with a decimal comma.
     Mixed,
-    /// The person who loads the file named the mark.
-    Given(Mark),
+    /// The person who loads the file specified the decimal mark.
+    Given(DecimalMark),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum BadAmount {
+pub enum AmountParseError {
     #[error("{0:?} is not an ISO 4217 currency code")]
     Currency(String),
     #[error("{0:?} is not an amount of {1}")]
@@ -54,7 +54,7 @@ pub enum BadAmount {
 
 /// Currency signs in lower case, each with the currencies that use it.
 #[rustfmt::skip] // a table reads best in rows
-const SIGNS: &[(&str, &str)] = &[
+const CURRENCY_SYMBOLS: &[(&str, &str)] = &[
     ("€", "EUR"), ("£", "GBP EGP"), ("¥", "JPY CNY"), ("￥", "JPY CNY"), ("円", "JPY"), ("元", "CNY TWD"),
     ("$", "USD CAD AUD NZD SGD HKD TWD MXN ARS CLP COP"), ("us$", "USD"), ("a$", "AUD"), ("au$", "AUD"),
     ("c$", "CAD"), ("ca$", "CAD"), ("nz$", "NZD"), ("s$", "SGD"), ("hk$", "HKD"), ("r$", "BRL"),
@@ -63,15 +63,18 @@ const SIGNS: &[(&str, &str)] = &[
     ("kč", "CZK"), ("ft", "HUF"), ("fr", "CHF"), ("lei", "RON"), ("rp", "IDR"), ("rm", "MYR"), ("r", "ZAR"),
 ];
 
-impl Decimals {
-    /// Takes note of an amount that is valid with only one of the marks.
-    pub fn learn(&mut self, text: &str) {
-        let Some(written) = Written::parse(text) else {
+impl DecimalMarkEvidence {
+    /// Updates what is known about the file's decimal mark, if this amount is valid with only a point or only a comma.
+    pub fn update_from_amount_text(&mut self, text: &str) {
+        let Some(written) = AmountTextParts::parse(text) else {
             return;
         };
-        let mark = match (written.number(Mark::Point), written.number(Mark::Comma)) {
-            (Some(_), None) => Mark::Point,
-            (None, Some(_)) => Mark::Comma,
+        let mark = match (
+            written.normalized_number(DecimalMark::Point),
+            written.normalized_number(DecimalMark::Comma),
+        ) {
+            (Some(_), None) => DecimalMark::Point,
+            (None, Some(_)) => DecimalMark::Comma,
             (Some(_), Some(_)) | (None, None) => return,
         };
         *self = match *self {
@@ -82,17 +85,17 @@ impl Decimals {
     }
 
     /// Chooses the decimal mark for a number with one `written` mark before its last three digits.
-    fn choose(self, written: Mark, exponent: u32) -> Option<Mark> {
+    fn choose_decimal_mark(self, written: DecimalMark, exponent: u32) -> Option<DecimalMark> {
         match (self, exponent) {
             // Beside `12.50` euros, `128.000` dong may follow either convention.
             (Self::Seen(mark), 0) => (mark != written).then_some(mark),
             (Self::Given(mark) | Self::Seen(mark), _) => Some(mark),
             (Self::Unknown | Self::CommaSeparated, 0) => Some(match written {
-                Mark::Point => Mark::Comma,
-                Mark::Comma => Mark::Point,
+                DecimalMark::Point => DecimalMark::Comma,
+                DecimalMark::Comma => DecimalMark::Point,
             }),
             (Self::CommaSeparated, _) => {
-                ((exponent == 3) == (written == Mark::Point)).then_some(Mark::Point)
+                ((exponent == 3) == (written == DecimalMark::Point)).then_some(DecimalMark::Point)
             }
             (Self::Unknown | Self::Mixed, _) => None,
         }
@@ -100,41 +103,48 @@ impl Decimals {
 }
 
 /// Reads an amount in major units, such as `1,934.20`, `1.934,20 €`, `(5.00)` or `-5.00`.
-pub fn decimal(text: &str, currency: &str, decimals: Decimals) -> Result<Money, BadAmount> {
+pub fn parse_decimal_amount(
+    text: &str,
+    currency: &str,
+    decimals: DecimalMarkEvidence,
+) -> Result<Money, AmountParseError> {
     let code = Currency::new(currency);
     let exponent = code
         .exponent()
-        .ok_or_else(|| BadAmount::Currency(currency.to_owned()))?;
-    if let Some(minor) = exact_scientific(text, exponent) {
+        .ok_or_else(|| AmountParseError::Currency(currency.to_owned()))?;
+    if let Some(minor) = parse_exact_scientific_amount(text, exponent) {
         return Ok(Money::new(minor, currency));
     }
-    let written = Written::parse(text)
-        .filter(|written| written.may_be_in(&code))
-        .ok_or_else(|| explain(text, &code))?;
-    let number = match (written.number(Mark::Point), written.number(Mark::Comma)) {
-        (None, None) => return Err(explain(text, &code)),
+    let written = AmountTextParts::parse(text)
+        .filter(|written| written.symbol_matches_currency(&code))
+        .ok_or_else(|| diagnose_bad_amount(text, &code))?;
+    let number = match (
+        written.normalized_number(DecimalMark::Point),
+        written.normalized_number(DecimalMark::Comma),
+    ) {
+        (None, None) => return Err(diagnose_bad_amount(text, &code)),
         (Some(with_point), Some(with_comma)) if with_point != with_comma => {
             let mark = if written.digits.contains('.') {
-                Mark::Point
+                DecimalMark::Point
             } else {
-                Mark::Comma
+                DecimalMark::Comma
             };
-            match decimals.choose(mark, exponent) {
-                Some(Mark::Point) => with_point,
-                Some(Mark::Comma) => with_comma,
-                None => return Err(BadAmount::Ambiguous(text.to_owned(), code)),
+            match decimals.choose_decimal_mark(mark, exponent) {
+                Some(DecimalMark::Point) => with_point,
+                Some(DecimalMark::Comma) => with_comma,
+                None => return Err(AmountParseError::Ambiguous(text.to_owned(), code)),
             }
         }
         (Some(number), _) | (None, Some(number)) => number,
     };
     let minus = if written.is_negative { "-" } else { "" };
     Money::parse_major_units(&[minus, &number].concat(), currency)
-        .ok_or_else(|| BadAmount::DoesNotFit(text.to_owned(), code))
+        .ok_or_else(|| AmountParseError::DoesNotFit(text.to_owned(), code))
 }
 
 /// Returns the minor units of an amount such as `1.205E+01`, if its digits reach the last decimal of
 /// the currency. With fewer digits, a spreadsheet may have rounded it.
-fn exact_scientific(text: &str, decimals: u32) -> Option<i64> {
+fn parse_exact_scientific_amount(text: &str, decimals: u32) -> Option<i64> {
     let (mantissa, power) = text.trim().split_once(['e', 'E'])?;
     let (whole, fraction) = mantissa.split_once(['.', ','])?;
     if !matches!(whole.trim_start_matches('-').as_bytes(), [b'0'..=b'9']) {
@@ -149,33 +159,35 @@ fn exact_scientific(text: &str, decimals: u32) -> Option<i64> {
 }
 
 /// Reads an amount in minor units.
-pub fn minor(text: &str, currency: &str) -> Result<Money, BadAmount> {
+pub fn parse_minor_amount(text: &str, currency: &str) -> Result<Money, AmountParseError> {
     let minor: i64 = text
         .trim()
         .parse()
-        .map_err(|_| BadAmount::NotWhole(text.to_owned()))?;
+        .map_err(|_| AmountParseError::NotWhole(text.to_owned()))?;
     if Currency::new(currency).exponent().is_none() {
-        return Err(BadAmount::Currency(currency.to_owned()));
+        return Err(AmountParseError::Currency(currency.to_owned()));
     }
     Ok(Money::new(minor, currency))
 }
 
 /// Names the likely reason why a text is not an amount.
-fn explain(text: &str, currency: &Currency) -> BadAmount {
+fn diagnose_bad_amount(text: &str, currency: &Currency) -> AmountParseError {
     let is_number = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
     let parts: Vec<&str> = text.split(['.', '/', '-', ' ']).collect();
-    let has_month = parts.iter().any(|part| super::time::month(part).is_some());
+    let has_month = parts
+        .iter()
+        .any(|part| super::time::parse_month_name(part).is_some());
     if has_month || (parts.len() == 3 && parts.iter().all(|part| is_number(part))) {
-        BadAmount::Date(text.to_owned())
+        AmountParseError::Date(text.to_owned())
     } else if text.contains(['e', 'E']) && text.replace(',', ".").parse::<f64>().is_ok() {
-        BadAmount::Exponent(text.to_owned())
+        AmountParseError::Exponent(text.to_owned())
     } else {
-        BadAmount::NoAmount(text.to_owned(), currency.clone())
+        AmountParseError::NoAmount(text.to_owned(), currency.clone())
     }
 }
 
-/// An amount, taken apart.
-struct Written {
+/// The text of an amount, split into its negative marker, its currency sign and its digits.
+struct AmountTextParts {
     is_negative: bool,
     /// The currency sign or code in lower case, or nothing.
     sign: String,
@@ -183,7 +195,7 @@ struct Written {
     digits: String,
 }
 
-impl Written {
+impl AmountTextParts {
     fn parse(text: &str) -> Option<Self> {
         let plain = |c: char| match c {
             '−' | '–' => '-',
@@ -218,20 +230,20 @@ impl Written {
         })
     }
 
-    fn may_be_in(&self, currency: &Currency) -> bool {
+    fn symbol_matches_currency(&self, currency: &Currency) -> bool {
         let names_it = |(sign, codes): &(&str, &str)| {
             *sign == self.sign.trim_end_matches('.') && codes.contains(currency.code())
         };
         self.sign.is_empty()
             || self.sign.eq_ignore_ascii_case(currency.code())
-            || SIGNS.iter().any(names_it)
+            || CURRENCY_SYMBOLS.iter().any(names_it)
     }
 
     /// Returns the number as `1934.20`, if it is valid with this decimal mark.
-    fn number(&self, mark: Mark) -> Option<String> {
+    fn normalized_number(&self, mark: DecimalMark) -> Option<String> {
         let mark = match mark {
-            Mark::Point => '.',
-            Mark::Comma => ',',
+            DecimalMark::Point => '.',
+            DecimalMark::Comma => ',',
         };
         let (whole, fraction) = self.digits.split_once(mark).unwrap_or((&self.digits, ""));
         let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());

@@ -3,21 +3,21 @@
 use std::collections::BTreeMap;
 
 use super::error::BadReport;
-use super::line::{Share, Side};
+use super::line::{LineRoleInPayoutBatch, PayoutContribution};
 use payments::money::{Currency, Money};
 
-/// The running sum of each batch of a report.
+/// The running sum of each payout batch in a settlement report.
 #[derive(Debug, Default)]
-pub struct Batches(BTreeMap<(String, Currency), Batch>);
+pub struct PayoutBatchTotals(BTreeMap<(String, Currency), PayoutBatchTotal>);
 
 #[derive(Debug, Default)]
-struct Batch {
+struct PayoutBatchTotal {
     sum: i64,
-    sides: Vec<Side>,
+    sides: Vec<LineRoleInPayoutBatch>,
 }
 
-impl Batches {
-    pub fn add(&mut self, share: Share) -> Result<(), String> {
+impl PayoutBatchTotals {
+    pub fn add(&mut self, share: PayoutContribution) -> Result<(), String> {
         let batch = self
             .0
             .entry((share.batch, share.money.currency))
@@ -33,10 +33,13 @@ impl Batches {
     }
 
     /// Checks that each batch whose payout is in the report adds up to zero.
-    pub fn agree(self) -> Result<(), BadReport> {
+    pub fn check_sums_to_zero(self) -> Result<(), BadReport> {
         for ((name, currency), batch) in self.0 {
             let has = |side| batch.sides.contains(&side);
-            if batch.sum != 0 && (has(Side::Whole) || (has(Side::Payout) && has(Side::Line))) {
+            if batch.sum != 0
+                && (has(LineRoleInPayoutBatch::Whole)
+                    || (has(LineRoleInPayoutBatch::Payout) && has(LineRoleInPayoutBatch::Line)))
+            {
                 return Err(BadReport::Batch {
                     name,
                     sum: Money {

@@ -7,12 +7,12 @@ pub enum BadReport {
     /// The file cannot be opened or read.
     #[error("the file cannot be read: {0}")]
     Unreadable(#[from] std::io::Error),
-    /// A folder, a pipe, a device.
+    /// The path is not a regular file, but a folder, a pipe or a device.
     #[error("this is not a regular file")]
     NoFile,
     #[error("the {what} is larger than the limit of {limit}. Download shorter periods instead")]
     TooLarge { what: &'static str, limit: String },
-    /// A kind of file that is recognised but not read.
+    /// The file is of a type that is recognised but not supported.
     #[error("this is {what}. {advice}")]
     OtherFile {
         what: &'static str,
@@ -61,7 +61,7 @@ pub enum BadReport {
     )]
     Totals {
         currency: String,
-        /// The sum of the lines.
+        /// The sum of the report's lines, as we computed it.
         ours: Money,
         stated: Money,
         difference: Money,
@@ -76,7 +76,7 @@ pub enum BadReport {
         /// The sum of the batch's lines and its payout.
         sum: Money,
     },
-    /// The report states another number of lines.
+    /// The number of lines differs from the number that the report states.
     #[error("the report has {found} lines, but its footer states {stated}")]
     Count { found: u64, stated: u64 },
 }
@@ -96,7 +96,7 @@ impl BadReport {
         }
     }
 
-    pub(super) fn too_many_bytes(what: &'static str, limit: u64) -> Self {
+    pub(super) fn size_limit_exceeded(what: &'static str, limit: u64) -> Self {
         Self::TooLarge {
             what,
             limit: format!("{} MiB", limit / (1024 * 1024)),

@@ -1,6 +1,6 @@
 //! The list of report formats. Columns are found by name, never by position.
 
-use super::line::Item;
+use super::line::ParsedReportRecord;
 
 mod adyen;
 mod generic;
@@ -9,71 +9,86 @@ mod row;
 pub(super) mod stranger;
 mod stripe;
 
-pub(super) use row::{Columns, Notation, Row, key};
+pub(super) use row::{HeaderColumns, ReportValueFormats, Row, normalize_column_or_type_name};
 
 /// The layout of one provider's reports.
-pub struct Format {
+pub struct SettlementReportFormat {
     pub name: &'static str,
     /// The required columns, each with all the names that the provider has used for it.
-    pub(super) columns: &'static [Names],
-    /// The column that gives the type of a line.
-    pub(super) kind: Names,
+    pub(super) columns: &'static [ColumnNames],
+    /// The column that gives the transaction type of a report line.
+    pub(super) kind: ColumnNames,
     /// The columns with decimal amounts, from which the decimal mark is learned.
     pub(super) amounts: &'static [AmountColumn],
-    /// The column from which the order of dates is learned.
-    pub(super) times: Names,
+    /// The column from which the order of day and month in dates is detected.
+    pub(super) times: ColumnNames,
     /// The columns with the provider's ids, which a spreadsheet may have damaged.
-    pub(super) ids: Names,
-    pub(super) footer: Footer,
-    /// Reads a record below the head.
-    pub(super) read: fn(&Row<'_>) -> Result<Item, String>,
-    /// Names the report to load, and where to download it.
+    pub(super) ids: ColumnNames,
+    pub(super) footer: FooterRequirement,
+    /// Reads a record below the header row.
+    pub(super) read: fn(&Row<'_>) -> Result<ParsedReportRecord, String>,
+    /// A phrase for error messages that names the report to load, and says where to download it.
     pub wanted: &'static str,
 }
 
-type Names = &'static [&'static str];
+type ColumnNames = &'static [&'static str];
 
 pub(super) struct AmountColumn {
-    pub names: Names,
-    /// The column that has its currency.
-    pub currency: Names,
+    pub names: ColumnNames,
+    /// The column that has the currency of this amount.
+    pub currency: ColumnNames,
 }
 
 /// Whether a complete report ends with a footer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Footer {
+pub(super) enum FooterRequirement {
     Required,
     None,
 }
 
-pub const FORMATS: &[Format] = &[
+pub const SETTLEMENT_REPORT_FORMATS: &[SettlementReportFormat] = &[
     stripe::FORMAT,
     adyen::FORMAT,
     paypal::FORMAT,
     generic::FORMAT,
 ];
 
-impl Format {
-    /// Returns the first required column that is not among these names.
-    pub(super) fn lacks(&self, names: &[String]) -> Option<&'static str> {
-        let missing = self.columns.iter().find(|column| !has(names, column))?;
+impl SettlementReportFormat {
+    /// Returns the first required column that is missing from these column headings.
+    pub(super) fn first_missing_column(&self, names: &[String]) -> Option<&'static str> {
+        let missing = self
+            .columns
+            .iter()
+            .find(|column| !header_has_column(names, column))?;
         missing.first().copied()
     }
 
-    /// Counts the required columns among these names.
-    pub(super) fn count_columns(&self, names: &[String]) -> usize {
-        let keys: Vec<String> = names.iter().map(|name| key(name)).collect();
-        let is_there = |column: &&Names| column.iter().any(|name| keys.contains(&key(name)));
+    /// Counts how many of the required columns are among these column headings.
+    pub(super) fn count_required_columns_present(&self, names: &[String]) -> usize {
+        let keys: Vec<String> = names
+            .iter()
+            .map(|name| normalize_column_or_type_name(name))
+            .collect();
+        let is_there = |column: &&ColumnNames| {
+            column
+                .iter()
+                .any(|name| keys.contains(&normalize_column_or_type_name(name)))
+        };
         self.columns.iter().filter(is_there).count()
     }
 
-    pub(super) fn is_head(&self, names: &[String]) -> bool {
-        self.lacks(names).is_none()
+    pub(super) fn is_header_row(&self, names: &[String]) -> bool {
+        self.first_missing_column(names).is_none()
     }
 }
 
 /// Whether a header has a column under any of its names.
-fn has(names: &[String], column: &[&str]) -> bool {
-    let wanted: Vec<String> = column.iter().map(|name| key(name)).collect();
-    names.iter().any(|name| wanted.contains(&key(name)))
+fn header_has_column(names: &[String], column: &[&str]) -> bool {
+    let wanted: Vec<String> = column
+        .iter()
+        .map(|name| normalize_column_or_type_name(name))
+        .collect();
+    names
+        .iter()
+        .any(|name| wanted.contains(&normalize_column_or_type_name(name)))
 }

@@ -6,29 +6,30 @@ use std::collections::BTreeMap;
 use super::error::BadReport;
 
 /// The digits of a number that a spreadsheet keeps. It replaces the others by zeros.
-const KEPT_DIGITS: usize = 15;
+const SPREADSHEET_PRECISION_DIGITS: usize = 15;
 
 /// The longest id that the database stores, in characters.
-pub const LONGEST_ID: usize = 500;
+pub const MAX_ID_CHARS: usize = 500;
 
-/// A whole digit is 0 by chance once in ten times. These many zeros, with no other digit in their
-/// place, count as rounding: in all id columns together, and in one column alone.
-const ZEROS_IN_ALL: usize = 2;
-const ZEROS_IN_ONE: usize = 5;
+/// The number of trailing zeros, in all id columns together, that shows that a spreadsheet rounded long ids, if no
+/// other digit appears in their place. `ROUNDED_ID_MIN_ZEROS_PER_COLUMN` is the number for one column alone. An intact
+/// digit is 0 by chance once in ten times.
+const ROUNDED_ID_MIN_ZEROS_OVERALL: usize = 2;
+const ROUNDED_ID_MIN_ZEROS_PER_COLUMN: usize = 5;
 
-const ADVICE: &str = "Load the provider's original file, or import the column as text";
+const DAMAGED_ID_ADVICE: &str = "Load the provider's original file, or import the column as text";
 
 /// Refuses an id in scientific notation, or one that is too long to be stored.
-pub(super) fn check(id: &str) -> Result<(), String> {
+pub(super) fn check_id_notation_and_length(id: &str) -> Result<(), String> {
     let is_exponent =
         (id.contains("E+") || id.contains("e+")) && id.replace(',', ".").parse::<f64>().is_ok();
     if is_exponent {
         Err(format!(
-            "a spreadsheet has turned an id into {id:?}, and its digits are lost. {ADVICE}"
+            "a spreadsheet has turned an id into {id:?}, and its digits are lost. {DAMAGED_ID_ADVICE}"
         ))
-    } else if id.chars().count() > LONGEST_ID {
+    } else if id.chars().count() > MAX_ID_CHARS {
         Err(format!(
-            "an id is longer than {LONGEST_ID} characters. Check that the columns are not shifted"
+            "an id is longer than {MAX_ID_CHARS} characters. Check that the columns are not shifted"
         ))
     } else {
         Ok(())
@@ -36,7 +37,7 @@ pub(super) fn check(id: &str) -> Result<(), String> {
 }
 
 /// Refuses a provider's id that was formatted as a number, with decimals or thousands separators.
-pub(super) fn check_not_formatted(id: &str) -> Result<(), String> {
+pub(super) fn reject_id_formatted_as_number(id: &str) -> Result<(), String> {
     let groups: Vec<&str> = id.split([',', '.', ' ', '\u{a0}', '\u{202f}']).collect();
     let is_formatted = match groups.as_slice() {
         [whole, "0" | "00"] => is_digits(whole),
@@ -50,7 +51,7 @@ pub(super) fn check_not_formatted(id: &str) -> Result<(), String> {
     };
     if is_formatted {
         return Err(format!(
-            "a spreadsheet has formatted the id {id:?} as a number. {ADVICE}"
+            "a spreadsheet has formatted the id {id:?} as a number. {DAMAGED_ID_ADVICE}"
         ));
     }
     Ok(())
@@ -60,60 +61,70 @@ fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// The evidence for rounding in each id column of a file.
+/// Collects evidence, for each id column of a report, that a spreadsheet has rounded long numeric ids.
 #[derive(Debug, Default)]
-pub(super) struct Rounding(BTreeMap<&'static str, Column>);
+pub(super) struct IdRoundingDetector(BTreeMap<&'static str, ColumnRoundingEvidence>);
 
 #[derive(Debug)]
-enum Column {
-    /// Every long id so far ends in zeros. These are the first distinct ones, with their lines.
+enum ColumnRoundingEvidence {
+    /// Every long id so far ends in zeros, as if a spreadsheet had rounded it. These are the first distinct ones, with
+    /// their line numbers.
     Zeros(Vec<(u64, String)>),
     Intact,
 }
 
-impl Rounding {
-    pub(super) fn note(&mut self, column: &'static str, line: u64, id: &str) {
-        let Some(rest) = id.get(KEPT_DIGITS..).filter(|rest| !rest.is_empty()) else {
+impl IdRoundingDetector {
+    pub(super) fn record_id(&mut self, column: &'static str, line: u64, id: &str) {
+        let Some(rest) = id
+            .get(SPREADSHEET_PRECISION_DIGITS..)
+            .filter(|rest| !rest.is_empty())
+        else {
             return;
         };
         if !is_digits(id) {
             return;
         }
-        let column = self.0.entry(column).or_insert(Column::Zeros(Vec::new()));
+        let column = self
+            .0
+            .entry(column)
+            .or_insert(ColumnRoundingEvidence::Zeros(Vec::new()));
         if rest.bytes().any(|digit| digit != b'0') {
-            *column = Column::Intact;
-        } else if let Column::Zeros(ids) = column
-            && ids.len() < ZEROS_IN_ONE
+            *column = ColumnRoundingEvidence::Intact;
+        } else if let ColumnRoundingEvidence::Zeros(ids) = column
+            && ids.len() < ROUNDED_ID_MIN_ZEROS_PER_COLUMN
             && ids.iter().all(|(_, known)| known != id)
         {
             ids.push((line, id.to_owned()));
         }
     }
 
-    pub(super) fn check(&self) -> Result<(), BadReport> {
+    pub(super) fn reject_spreadsheet_rounded_ids(&self) -> Result<(), BadReport> {
         let zeros = |ids: &[(u64, String)]| -> usize {
-            ids.iter().map(|(_, id)| id.len() - KEPT_DIGITS).sum()
+            ids.iter()
+                .map(|(_, id)| id.len() - SPREADSHEET_PRECISION_DIGITS)
+                .sum()
         };
         let suspects: Vec<&[(u64, String)]> = self
             .0
             .values()
             .filter_map(|column| match column {
-                Column::Zeros(ids) => Some(ids.as_slice()),
-                Column::Intact => None,
+                ColumnRoundingEvidence::Zeros(ids) => Some(ids.as_slice()),
+                ColumnRoundingEvidence::Intact => None,
             })
             .collect();
         let in_all: usize = suspects.iter().map(|ids| zeros(ids)).sum();
-        let all_are_rounded = suspects.len() == self.0.len() && in_all >= ZEROS_IN_ALL;
+        let all_are_rounded =
+            suspects.len() == self.0.len() && in_all >= ROUNDED_ID_MIN_ZEROS_OVERALL;
         let rounded = suspects
             .iter()
-            .find(|ids| all_are_rounded || zeros(ids) >= ZEROS_IN_ONE);
+            .find(|ids| all_are_rounded || zeros(ids) >= ROUNDED_ID_MIN_ZEROS_PER_COLUMN);
         match rounded.and_then(|ids| ids.first()) {
             None => Ok(()),
             Some((line, id)) => Err(BadReport::at_line(
                 *line,
                 format!(
-                    "{id} and the other long ids have only zeros after {KEPT_DIGITS} digits, so a \
-                     spreadsheet has probably rounded them. {ADVICE}. If this is the original, \
+                    "{id} and the other long ids have only zeros after {SPREADSHEET_PRECISION_DIGITS} digits, so a \
+                     spreadsheet has probably rounded them. {DAMAGED_ID_ADVICE}. If this is the original, \
                      add --trust-ids"
                 ),
             )),

@@ -17,6 +17,8 @@ mod sums;
 mod table;
 pub mod time;
 
-pub use ids::LONGEST_ID;
-pub use source::{LARGEST_FILE, LARGEST_WORKBOOK, LONGEST_RECORD, MOST_COLUMNS, MOST_LINES};
-pub use table::MOST_ABOVE;
+pub use ids::MAX_ID_CHARS;
+pub use source::{
+    MAX_FILE_BYTES, MAX_FILE_LINES, MAX_RECORD_BYTES, MAX_SHEET_COLUMNS, MAX_WORKBOOK_BYTES,
+};
+pub use table::MAX_RECORDS_BEFORE_HEADER;

@@ -26,7 +26,7 @@ impl LineKind {
 /// Marks a line that is only a part of its charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Part {
+pub enum PartialChargeKind {
     /// A capture of an authorisation. It may be for less, and there may be several.
     Capture,
     /// Reverses money that was never received: an uncaptured rest, or a debit that the bank
@@ -34,7 +34,7 @@ pub enum Part {
     Undone,
 }
 
-impl Part {
+impl PartialChargeKind {
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -42,17 +42,17 @@ impl Part {
 
 /// A line's contribution to the batch in which it was paid out.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Share {
-    /// The name of the batch or payout in messages.
+pub struct PayoutContribution {
+    /// The name of the batch or payout, as error messages show it.
     pub batch: String,
-    /// The amount after fees. It is negative if it leaves the batch.
+    /// The line's amount after fees. It is negative if the money leaves the payout batch.
     pub money: Money,
-    pub side: Side,
+    pub side: LineRoleInPayoutBatch,
 }
 
-/// The evidence that a line gives about whether its batch is complete.
+/// What a settlement line shows about whether the report has all of its payout batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Side {
+pub enum LineRoleInPayoutBatch {
     /// The report contains the whole batch, with its payout.
     Whole,
     Payout,
@@ -69,16 +69,16 @@ pub struct Line {
     pub aliases: Vec<String>,
     /// The order or invoice, as the provider stored it.
     pub order: Option<String>,
-    /// The id of the movement itself, which identifies it in two overlapping reports.
+    /// The id of this line's own transaction, which identifies it in two overlapping reports.
     pub movement: Option<String>,
-    /// Set if the line is only a part of its charge.
-    pub part: Option<Part>,
+    /// Set if the settlement line is only a part of its charge, such as one of several captures.
+    pub part: Option<PartialChargeKind>,
     /// The amount. It is negative if the money leaves the merchant.
     pub money: Money,
     /// The time, if the report gives one.
     pub at: Option<Instant>,
     /// The line's contribution to its payout, if the report names one.
-    pub share: Option<Share>,
+    pub share: Option<PayoutContribution>,
 }
 
 impl Line {
@@ -104,9 +104,9 @@ impl Line {
     }
 }
 
-/// The meaning of one record of the file.
+/// The meaning of one row of a settlement report.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Item {
+pub enum ParsedReportRecord {
     Line(Line),
     /// A total that the report states for its lines.
     Total(Money),
@@ -114,6 +114,6 @@ pub enum Item {
     Count(u64),
     /// The footer of a file.
     End,
-    /// A header, a footer or another record without a movement.
+    /// The row is a header, a footer or another row without a transaction.
     Nothing,
 }

@@ -5,19 +5,21 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 
-use super::amount::Decimals;
-use super::batch::Batches;
+use super::amount::DecimalMarkEvidence;
+use super::batch::PayoutBatchTotals;
 use super::error::BadReport;
-use super::format::{Columns, Footer, Format, Notation, Row};
-use super::ids::{self, Rounding};
-use super::line::{Item, Line};
-use super::options::{LongIds, Options};
-use super::source::{self, Decoding, End, Record};
-use super::sums::{Sums, is_row_of_sums};
-use super::table::{self, Alignment};
-use super::time::Dates;
+use super::format::{
+    FooterRequirement, HeaderColumns, ReportValueFormats, Row, SettlementReportFormat,
+};
+use super::ids::{self, IdRoundingDetector};
+use super::line::{Line, ParsedReportRecord};
+use super::options::{LongNumericIdPolicy, Options};
+use super::source::{self, EncodingCertainty, Record, RecordTerminator};
+use super::sums::{AmountColumnTotals, is_totals_row};
+use super::table::{self, ColumnAlignmentCheck};
+use super::time::ReportDateParser;
 use payments::money::{Money, Totals};
-use payments::text::hex;
+use payments::text::encode_hex;
 
 /// The totals of a whole report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,26 +31,26 @@ pub struct Summary {
     pub stated: Option<Totals>,
 }
 
-/// Returns the SHA-256 of a file, in hex. The same file is the same report.
-pub fn fingerprint(file: &Path) -> Result<String, BadReport> {
-    let mut from = source::open(file)?;
+/// Returns the SHA-256 of a file, in hex. Files with the same hash count as the same report.
+pub fn file_sha256(file: &Path) -> Result<String, BadReport> {
+    let mut from = source::open_report_file(file)?;
     let mut hash = Sha256::new();
     let mut part = vec![0; 64 * 1024];
     loop {
         let read = from.read(&mut part)?;
         if read == 0 {
-            return Ok(hex(&hash.finalize()));
+            return Ok(encode_hex(&hash.finalize()));
         }
         hash.update(part.get(..read).unwrap_or_default());
     }
 }
 
-/// A report whose columns and notation are known.
+/// A settlement report whose columns, amount format and date format are known.
 pub struct Report {
     file: PathBuf,
-    format: &'static Format,
+    format: &'static SettlementReportFormat,
     options: Options,
-    notation: Notation,
+    notation: ReportValueFormats,
 }
 
 impl Report {
@@ -56,36 +58,40 @@ impl Report {
     /// that decides them may be on the last line.
     pub fn open(
         file: &Path,
-        format: &'static Format,
+        format: &'static SettlementReportFormat,
         options: &Options,
     ) -> Result<Self, BadReport> {
-        let mut notation = Notation {
+        let mut notation = ReportValueFormats {
             decimals: options
                 .decimal_mark
-                .map_or(Decimals::Unknown, Decimals::Given),
-            dates: Dates::new(options.date_order, options.zone),
+                .map_or(DecimalMarkEvidence::Unknown, DecimalMarkEvidence::Given),
+            dates: ReportDateParser::new(options.date_order, options.zone),
             other_types: options.other_types.clone(),
         };
-        let mut rounding = Rounding::default();
-        table::read(file, format, options, &mut |columns, record| {
-            if notation.decimals == Decimals::Unknown && record.delimiter == Some(',') {
-                notation.decimals = Decimals::CommaSeparated;
+        let mut rounding = IdRoundingDetector::default();
+        table::read_data_rows(file, format, options, &mut |columns, record| {
+            if notation.decimals == DecimalMarkEvidence::Unknown && record.delimiter == Some(',') {
+                notation.decimals = DecimalMarkEvidence::CommaSeparated;
             }
             for amount in format.amounts {
-                notation
-                    .decimals
-                    .learn(columns.any(&record.fields, amount.names));
+                notation.decimals.update_from_amount_text(
+                    columns.first_non_empty_field(&record.fields, amount.names),
+                );
             }
             notation
                 .dates
-                .learn(columns.any(&record.fields, format.times));
+                .narrow_date_order(columns.first_non_empty_field(&record.fields, format.times));
             for name in format.ids {
-                rounding.note(name, record.line, columns.any(&record.fields, &[name]));
+                rounding.record_id(
+                    name,
+                    record.line,
+                    columns.first_non_empty_field(&record.fields, &[name]),
+                );
             }
             Ok(())
         })?;
-        if options.long_ids == LongIds::Checked {
-            rounding.check()?;
+        if options.long_ids == LongNumericIdPolicy::Checked {
+            rounding.reject_spreadsheet_rounded_ids()?;
         }
         Ok(Self {
             file: file.to_owned(),
@@ -97,55 +103,60 @@ impl Report {
 
     /// Passes every line to `each`, with its number in the file. The lines count only if the result
     /// is `Ok`, because totals are checked at the end.
-    pub fn read(
+    pub fn read_lines(
         &self,
         each: &mut dyn FnMut(u64, Line) -> Result<(), BadReport>,
     ) -> Result<Summary, BadReport> {
-        let mut reading = Reading {
+        let mut reading = ReportLineReader {
             report: self,
             summary: Summary::default(),
             stated_lines: None,
-            alignment: Alignment::default(),
-            batches: Batches::default(),
-            sums: Sums::new(self.format),
-            position: Position::InBody,
+            alignment: ColumnAlignmentCheck::default(),
+            batches: PayoutBatchTotals::default(),
+            sums: AmountColumnTotals::new(self.format),
+            position: PositionInReport::InBody,
             last_line: 1,
         };
-        table::read(
+        table::read_data_rows(
             &self.file,
             self.format,
             &self.options,
             &mut |columns, record| {
-                let line = reading.take(columns, record)?;
+                let line = reading.parse_report_row(columns, record)?;
                 line.map_or(Ok(()), |line| each(record.line, line))
             },
         )?;
-        reading.finish()
+        reading.verify_footer_and_totals()
     }
 }
 
-/// The state of the second pass.
-struct Reading<'r> {
+/// The state of the second pass over a report, which reads its lines and adds up their totals.
+struct ReportLineReader<'r> {
     report: &'r Report,
     summary: Summary,
     stated_lines: Option<u64>,
-    alignment: Alignment,
-    batches: Batches,
-    sums: Sums,
-    position: Position,
+    alignment: ColumnAlignmentCheck,
+    batches: PayoutBatchTotals,
+    sums: AmountColumnTotals,
+    position: PositionInReport,
     last_line: u64,
 }
 
-enum Position {
+enum PositionInReport {
     InBody,
     AfterFooter,
-    /// After a remark such as "Exported on 17 November". It is an error only if lines follow.
+    /// The reader has passed a free-text row such as "Exported on 17 November". That row is an error only if report
+    /// lines follow.
     AfterRemark(BadReport),
 }
 
-impl Reading<'_> {
-    /// Reads one record, and returns its line if it has one.
-    fn take(&mut self, columns: &Columns, record: &Record) -> Result<Option<Line>, BadReport> {
+impl ReportLineReader<'_> {
+    /// Parses one row of the report, and returns its settlement line if it has one.
+    fn parse_report_row(
+        &mut self,
+        columns: &HeaderColumns,
+        record: &Record,
+    ) -> Result<Option<Line>, BadReport> {
         let format = self.report.format;
         let row = Row {
             columns,
@@ -155,89 +166,93 @@ impl Reading<'_> {
         let at_line = |why: String| BadReport::at_line(record.line, why);
         self.last_line = record.line;
         match (format.read)(&row) {
-            Ok(Item::Line(line)) => return self.accept(line, &row, record).map(Some),
-            Ok(Item::Total(total)) => self.summary.stated.get_or_insert_default().add(&total),
-            Ok(Item::Count(count)) => {
+            Ok(ParsedReportRecord::Line(line)) => {
+                return self.validate_and_add_line(line, &row, record).map(Some);
+            }
+            Ok(ParsedReportRecord::Total(total)) => {
+                self.summary.stated.get_or_insert_default().add(&total);
+            }
+            Ok(ParsedReportRecord::Count(count)) => {
                 self.stated_lines = Some(self.stated_lines.unwrap_or(0).saturating_add(count));
-                self.position = Position::AfterFooter;
+                self.position = PositionInReport::AfterFooter;
             }
-            Ok(Item::End) => self.position = Position::AfterFooter,
-            Ok(Item::Nothing) => {}
-            Err(_) if is_row_of_sums(format, &row) => {
-                self.sums.check(format, &row).map_err(at_line)?;
+            Ok(ParsedReportRecord::End) => self.position = PositionInReport::AfterFooter,
+            Ok(ParsedReportRecord::Nothing) => {}
+            Err(_) if is_totals_row(format, &row) => {
+                self.sums.check_totals_row(format, &row).map_err(at_line)?;
             }
-            Err(why) if is_remark(record) => {
-                if matches!(self.position, Position::InBody) {
-                    self.position = Position::AfterRemark(at_line(why));
+            Err(why) if is_free_text_row(record) => {
+                if matches!(self.position, PositionInReport::InBody) {
+                    self.position = PositionInReport::AfterRemark(at_line(why));
                 }
             }
             Err(why) => {
                 // Shifted columns explain a wrong value better than the value does.
-                self.alignment.check(format, &row, record)?;
+                self.alignment.check_row(format, &row, record)?;
                 return Err(at_line(why));
             }
         }
         Ok(None)
     }
 
-    fn accept(
+    fn validate_and_add_line(
         &mut self,
         mut line: Line,
         row: &Row<'_>,
         record: &Record,
     ) -> Result<Line, BadReport> {
-        if let Position::AfterRemark(error) =
-            std::mem::replace(&mut self.position, Position::InBody)
+        if let PositionInReport::AfterRemark(error) =
+            std::mem::replace(&mut self.position, PositionInReport::InBody)
         {
             return Err(error);
         }
         let format = self.report.format;
         let at_line = |why: String| BadReport::at_line(record.line, why);
-        self.alignment.check(format, row, record)?;
-        check_ids(format, row, &line, record.decoding).map_err(at_line)?;
+        self.alignment.check_row(format, row, record)?;
+        reject_damaged_ids(format, row, &line, record.decoding).map_err(at_line)?;
         if let Some(share) = line.share.take() {
             self.batches.add(share).map_err(at_line)?;
         }
-        self.sums.add(format, row);
+        self.sums.add_row_amounts(format, row);
         self.summary.lines = self.summary.lines.saturating_add(1);
         self.summary.all.add(&line.money);
         Ok(line)
     }
 
-    fn finish(self) -> Result<Summary, BadReport> {
-        let has_footer = matches!(self.position, Position::AfterFooter);
-        if self.report.format.footer == Footer::Required && !has_footer {
+    fn verify_footer_and_totals(self) -> Result<Summary, BadReport> {
+        let has_footer = matches!(self.position, PositionInReport::AfterFooter);
+        if self.report.format.footer == FooterRequirement::Required && !has_footer {
             return Err(BadReport::NoFooter {
                 line: self.last_line,
             });
         }
-        agrees(&self.summary, self.stated_lines)?;
-        self.batches.agree()?;
+        check_stated_totals(&self.summary, self.stated_lines)?;
+        self.batches.check_sums_to_zero()?;
         Ok(self.summary)
     }
 }
 
-/// Whether a record is free text in a single cell. A line with another delimiter also has a single
-/// cell, and so may one that is cut off.
-fn is_remark(record: &Record) -> bool {
+/// Whether a report row is free text in a single cell. A line with another delimiter also has a single cell, and so may
+/// one that is cut off.
+fn is_free_text_row(record: &Record) -> bool {
     let mut filled = record.fields.iter().filter(|field| !field.is_empty());
     let (Some(text), None) = (filled.next(), filled.next()) else {
         return false;
     };
-    let is_prose =
-        text.contains(' ') || (record.end == End::OfLine && !text.contains(char::is_alphanumeric));
+    let is_prose = text.contains(' ')
+        || (record.end == RecordTerminator::OfLine && !text.contains(char::is_alphanumeric));
     is_prose && text.matches([',', ';', '\t', '|']).count() < 3
 }
 
-fn check_ids(
-    format: &Format,
+fn reject_damaged_ids(
+    format: &SettlementReportFormat,
     row: &Row<'_>,
     line: &Line,
-    decoding: Decoding,
+    decoding: EncodingCertainty,
 ) -> Result<(), String> {
     for name in format.ids {
-        ids::check(row.get(name))?;
-        ids::check_not_formatted(row.get(name))?;
+        ids::check_id_notation_and_length(row.get(name))?;
+        ids::reject_id_formatted_as_number(row.get(name))?;
     }
     for id in line
         .reference
@@ -245,8 +260,8 @@ fn check_ids(
         .chain(&line.aliases)
         .chain(&line.order)
     {
-        ids::check(id)?;
-        if decoding == Decoding::Guessed && !id.is_ascii() {
+        ids::check_id_notation_and_length(id)?;
+        if decoding == EncodingCertainty::Guessed && !id.is_ascii() {
             return Err(format!(
                 "the id {id:?} is not UTF-8 text, so its letters are not certain. Name the \
                  file's encoding, such as --encoding windows-1252"
@@ -257,7 +272,7 @@ fn check_ids(
 }
 
 /// Checks the line count and the totals that the report states.
-fn agrees(summary: &Summary, counts: Option<u64>) -> Result<(), BadReport> {
+fn check_stated_totals(summary: &Summary, counts: Option<u64>) -> Result<(), BadReport> {
     if let Some(stated) = counts.filter(|stated| *stated != summary.lines) {
         return Err(BadReport::Count {
             found: summary.lines,

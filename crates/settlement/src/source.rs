@@ -11,135 +11,137 @@ use flate2::read::MultiGzDecoder;
 use zip::ZipArchive;
 
 use super::error::BadReport;
-use super::format::Format;
+use super::format::SettlementReportFormat;
 use super::options::Options;
 
-pub use workbook::{LARGEST_WORKBOOK, MOST_COLUMNS};
+pub use workbook::{MAX_SHEET_COLUMNS, MAX_WORKBOOK_BYTES};
 
 /// The largest file, in bytes, before and after unpacking.
-pub const LARGEST_FILE: u64 = 1024 * 1024 * 1024;
+pub const MAX_FILE_BYTES: u64 = 1024 * 1024 * 1024;
 
 /// The most lines of a file.
-pub const MOST_LINES: u64 = 2_000_000;
+pub const MAX_FILE_LINES: u64 = 2_000_000;
 
 /// The longest record, in bytes. Real records are a hundred times shorter.
-pub const LONGEST_RECORD: usize = 64 * 1024;
+pub const MAX_RECORD_BYTES: usize = 64 * 1024;
 
-const GZIP: &[u8] = b"\x1f\x8b";
-const ZIP: &[u8] = b"PK\x03\x04";
+const GZIP_MAGIC_BYTES: &[u8] = b"\x1f\x8b";
+const ZIP_MAGIC_BYTES: &[u8] = b"PK\x03\x04";
 
-const UNPACK: &str = "Unpack it first";
-const SAVE_AS: &str = "Save it as .xlsx without a password, or as CSV";
-const DOWNLOAD: &str = "Download the report as CSV";
+const UNPACK_ADVICE: &str = "Unpack it first";
+const SAVE_AS_ADVICE: &str = "Save it as .xlsx without a password, or as CSV";
+const DOWNLOAD_CSV_ADVICE: &str = "Download the report as CSV";
 
-/// Files that are not read, by their first bytes: what each is, and what to do.
+/// The unsupported file types: the first bytes of each, its description, and advice on what to do.
 #[rustfmt::skip] // a table reads best in rows
-const OTHER_FILES: &[(&[u8], &str, &str)] = &[
-    (b"\xd0\xcf\x11\xe0", "an old Excel workbook (.xls) or an encrypted one", SAVE_AS),
-    (b"%PDF", "a PDF document", DOWNLOAD),
-    (b"<!DOCTYPE", "a web page, perhaps the provider's login page", DOWNLOAD),
-    (b"<!doctype", "a web page, perhaps the provider's login page", DOWNLOAD),
-    (b"<html", "a web page, perhaps the provider's login page", DOWNLOAD),
-    (b"<?xml", "an XML document", DOWNLOAD),
-    (b"{", "a JSON document", DOWNLOAD),
-    (b"7z\xbc\xaf", "a 7z archive", UNPACK),
-    (b"Rar!", "a RAR archive", UNPACK),
-    (b"BZh9", "a bzip2 archive", UNPACK),
-    (b"\xfd7zXZ", "an xz archive", UNPACK),
-    (b"\x28\xb5\x2f\xfd", "a zstd archive", UNPACK),
-    (GZIP, "an archive inside an archive", UNPACK),
-    (ZIP, "a workbook or an archive inside an archive", UNPACK),
+const UNSUPPORTED_FILE_TYPES: &[(&[u8], &str, &str)] = &[
+    (b"\xd0\xcf\x11\xe0", "an old Excel workbook (.xls) or an encrypted one", SAVE_AS_ADVICE),
+    (b"%PDF", "a PDF document", DOWNLOAD_CSV_ADVICE),
+    (b"<!DOCTYPE", "a web page, perhaps the provider's login page", DOWNLOAD_CSV_ADVICE),
+    (b"<!doctype", "a web page, perhaps the provider's login page", DOWNLOAD_CSV_ADVICE),
+    (b"<html", "a web page, perhaps the provider's login page", DOWNLOAD_CSV_ADVICE),
+    (b"<?xml", "an XML document", DOWNLOAD_CSV_ADVICE),
+    (b"{", "a JSON document", DOWNLOAD_CSV_ADVICE),
+    (b"7z\xbc\xaf", "a 7z archive", UNPACK_ADVICE),
+    (b"Rar!", "a RAR archive", UNPACK_ADVICE),
+    (b"BZh9", "a bzip2 archive", UNPACK_ADVICE),
+    (b"\xfd7zXZ", "an xz archive", UNPACK_ADVICE),
+    (b"\x28\xb5\x2f\xfd", "a zstd archive", UNPACK_ADVICE),
+    (GZIP_MAGIC_BYTES, "an archive inside an archive", UNPACK_ADVICE),
+    (ZIP_MAGIC_BYTES, "a workbook or an archive inside an archive", UNPACK_ADVICE),
     (b"\xff\xfe\0\0", "UTF-32 text", "Save it as UTF-8"),
 ];
 
 /// One record of a text file, or one row of a sheet.
 #[derive(Debug, Clone)]
 pub(super) struct Record {
-    /// The line on which it begins, counted from 1.
+    /// The line on which the record begins, counted from 1.
     pub line: u64,
     pub fields: Vec<String>,
     /// The character between the fields. A sheet has none.
     pub delimiter: Option<char>,
-    pub end: End,
-    pub decoding: Decoding,
+    pub end: RecordTerminator,
+    pub decoding: EncodingCertainty,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum RecordTerminator {
     OfLine,
     /// The file ends without a line end, so the record may be cut off.
     OfFile,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Decoding {
+pub(super) enum EncodingCertainty {
     Certain,
     /// The record is not UTF-8 and was read as Windows-1252.
     Guessed,
 }
 
-pub(super) type EachRecord<'a> = &'a mut dyn FnMut(Record) -> Result<(), BadReport>;
+pub(super) type RecordCallback<'a> = &'a mut dyn FnMut(Record) -> Result<(), BadReport>;
 
 /// Opens a regular file that is within the size limit.
-pub(super) fn open(file: &Path) -> Result<File, BadReport> {
+pub(super) fn open_report_file(file: &Path) -> Result<File, BadReport> {
     // The type is checked first, because opening a pipe would block.
     let facts = std::fs::metadata(file)?;
     if !facts.is_file() {
         return Err(BadReport::NoFile);
     }
-    if facts.len() > LARGEST_FILE {
-        return Err(BadReport::too_many_bytes("file", LARGEST_FILE));
+    if facts.len() > MAX_FILE_BYTES {
+        return Err(BadReport::size_limit_exceeded("file", MAX_FILE_BYTES));
     }
     Ok(File::open(file)?)
 }
 
-/// Passes every record to `each`. The format's columns decide between delimiters and between sheets.
-pub(super) fn read(
+/// Passes every row of a report file to `each`. The report format's columns decide which delimiter or which sheet is
+/// used.
+pub(super) fn read_file_records(
     file: &Path,
-    format: &Format,
+    format: &SettlementReportFormat,
     options: &Options,
-    each: EachRecord<'_>,
+    each: RecordCallback<'_>,
 ) -> Result<(), BadReport> {
     let each = &mut |record: Record| {
-        if record.line > MOST_LINES {
+        if record.line > MAX_FILE_LINES {
             return Err(BadReport::TooLarge {
                 what: "report",
-                limit: format!("{MOST_LINES} lines"),
+                limit: format!("{MAX_FILE_LINES} lines"),
             });
         }
         each(record)
     };
     let mut start = Vec::new();
-    open(file)?.take(4).read_to_end(&mut start)?;
-    if start.starts_with(GZIP) {
-        let unpacked = MultiGzDecoder::new(open(file)?);
-        return text::read(unpacked, format, options, each).map_err(in_archive);
+    open_report_file(file)?.take(4).read_to_end(&mut start)?;
+    if start.starts_with(GZIP_MAGIC_BYTES) {
+        let unpacked = MultiGzDecoder::new(open_report_file(file)?);
+        return text::read_delimited_records(unpacked, format, options, each)
+            .map_err(classify_archive_error);
     }
-    if !start.starts_with(ZIP) {
-        return text::read(open(file)?, format, options, each);
+    if !start.starts_with(ZIP_MAGIC_BYTES) {
+        return text::read_delimited_records(open_report_file(file)?, format, options, each);
     }
-    let mut archive = ZipArchive::new(BufReader::new(open(file)?))
+    let mut archive = ZipArchive::new(BufReader::new(open_report_file(file)?))
         .map_err(|why| BadReport::damaged("archive or workbook", &why))?;
     let has = |name: &str| archive.index_for_name(name).is_some();
     if has("xl/workbook.xml") {
-        workbook::check_size(&mut archive)?;
-        return workbook::read(open(file)?, format, each);
+        workbook::check_unpacked_size(&mut archive)?;
+        return workbook::read_workbook_records(open_report_file(file)?, format, each);
     }
     if has("xl/workbook.bin") || has("content.xml") || has("Index/Document.iwa") {
         return Err(BadReport::OtherFile {
             what: "a workbook in a format other than .xlsx",
-            advice: SAVE_AS,
+            advice: SAVE_AS_ADVICE,
         });
     }
-    let name = only_file(archive.file_names())?;
+    let name = single_file_in_archive(archive.file_names())?;
     let unpacked = archive
         .by_name(&name)
         .map_err(|why| BadReport::damaged("archive", &why))?;
-    text::read(unpacked, format, options, each).map_err(in_archive)
+    text::read_delimited_records(unpacked, format, options, each).map_err(classify_archive_error)
 }
 
 /// Returns the one file of an archive. Folders and the hidden files that macOS adds do not count.
-fn only_file<'a>(names: impl Iterator<Item = &'a str>) -> Result<String, BadReport> {
+fn single_file_in_archive<'a>(names: impl Iterator<Item = &'a str>) -> Result<String, BadReport> {
     let is_file = |name: &&str| {
         let last = name.rsplit('/').next().unwrap_or_default();
         !last.is_empty() && !last.starts_with('.')
@@ -152,7 +154,7 @@ fn only_file<'a>(names: impl Iterator<Item = &'a str>) -> Result<String, BadRepo
 
 /// A read error while unpacking means that the archive is damaged, unless the operating system
 /// reported it.
-fn in_archive(error: BadReport) -> BadReport {
+fn classify_archive_error(error: BadReport) -> BadReport {
     if let BadReport::Unreadable(why) = &error
         && why.raw_os_error().is_none()
         && why.kind() != std::io::ErrorKind::BrokenPipe
@@ -162,16 +164,16 @@ fn in_archive(error: BadReport) -> BadReport {
     error
 }
 
-fn refuse_other_files(start: &[u8]) -> Result<(), BadReport> {
+fn reject_unsupported_file_type(start: &[u8]) -> Result<(), BadReport> {
     let is_tar = start.get(257..263).is_some_and(|magic| {
         // The first is POSIX, and the second is GNU.
         magic == b"ustar\0" || (magic == b"ustar " && start.contains(&0))
     });
-    let other = OTHER_FILES
+    let other = UNSUPPORTED_FILE_TYPES
         .iter()
         .find(|(magic, ..)| start.starts_with(magic))
         .map(|(_, what, advice)| (*what, *advice))
-        .or(is_tar.then_some(("a tar archive", UNPACK)));
+        .or(is_tar.then_some(("a tar archive", UNPACK_ADVICE)));
     other.map_or(Ok(()), |(what, advice)| {
         Err(BadReport::OtherFile { what, advice })
     })
@@ -179,7 +181,7 @@ fn refuse_other_files(start: &[u8]) -> Result<(), BadReport> {
 
 /// Removes what surrounds a value without belonging to it: spaces, invisible characters, and the
 /// `="…"` or leading apostrophe that keeps a spreadsheet from treating it as a number.
-fn clean(field: &str) -> String {
+fn clean_field_text(field: &str) -> String {
     let is_padding =
         |c: char| c.is_whitespace() || "\0\u{feff}\u{200b}\u{200e}\u{200f}".contains(c);
     let field = field.trim_matches(is_padding);

@@ -1,18 +1,18 @@
 //! Recognises the rows of sums that people add to a report, and checks them against its lines.
 
-use super::format::{Format, Row, key};
+use super::format::{Row, SettlementReportFormat, normalize_column_or_type_name};
 use payments::money::Money;
 
-/// The first words of a row of sums, as [`key`] writes them.
-const LABELS: &str = "total totals grand subtotal sum summe gesamt gesamtsumme gesamtergebnis \
+/// The words with which a report's totals row begins, as [`normalize_column_or_type_name`] writes them.
+const TOTAL_ROW_LABELS: &str = "total totals grand subtotal sum summe gesamt gesamtsumme gesamtergebnis \
     ergebnis zwischensumme totaal totale somme suma razem tổng tong 合计 合計 总计";
 
 /// The running sum of each amount column.
 #[derive(Debug)]
-pub(super) struct Sums(Vec<Sum>);
+pub(super) struct AmountColumnTotals(Vec<ColumnTotal>);
 
 #[derive(Debug, Clone)]
-enum Sum {
+enum ColumnTotal {
     Empty,
     Running {
         all: Money,
@@ -25,12 +25,14 @@ enum Sum {
 
 /// Whether a row has no type of its own, and either begins with a word such as "Total" or has
 /// nothing but amounts.
-pub(super) fn is_row_of_sums(format: &Format, row: &Row<'_>) -> bool {
+pub(super) fn is_totals_row(format: &SettlementReportFormat, row: &Row<'_>) -> bool {
     let is_label = |text: &str| {
-        let word = key(text.split([' ', '-']).next().unwrap_or_default());
-        LABELS.split_whitespace().any(|label| label == word)
+        let word = normalize_column_or_type_name(text.split([' ', '-']).next().unwrap_or_default());
+        TOTAL_ROW_LABELS
+            .split_whitespace()
+            .any(|label| label == word)
     };
-    let kind = row.any(format.kind);
+    let kind = row.first_non_empty_field(format.kind);
     if !kind.is_empty() && !is_label(kind) {
         return false;
     }
@@ -38,41 +40,47 @@ pub(super) fn is_row_of_sums(format: &Format, row: &Row<'_>) -> bool {
     let amounts = format
         .amounts
         .iter()
-        .filter(|amount| !row.any(amount.names).is_empty());
+        .filter(|amount| !row.first_non_empty_field(amount.names).is_empty());
     filled.clone().count() == amounts.count() || filled.next().is_some_and(|first| is_label(first))
 }
 
-impl Sums {
-    pub(super) fn new(format: &Format) -> Self {
-        Self(vec![Sum::Empty; format.amounts.len()])
+impl AmountColumnTotals {
+    pub(super) fn new(format: &SettlementReportFormat) -> Self {
+        Self(vec![ColumnTotal::Empty; format.amounts.len()])
     }
 
-    pub(super) fn add(&mut self, format: &Format, row: &Row<'_>) {
+    pub(super) fn add_row_amounts(&mut self, format: &SettlementReportFormat, row: &Row<'_>) {
         for (sum, amount) in self.0.iter_mut().zip(format.amounts) {
-            let text = row.any(amount.names);
+            let text = row.first_non_empty_field(amount.names);
             if text.is_empty() {
                 continue;
             }
-            *sum = match (&*sum, row.money(text, row.any(amount.currency))) {
-                (Sum::Empty, Ok(all)) => Sum::Running { all, covered: 0 },
-                (Sum::Running { all, covered }, Ok(money)) => {
-                    all.checked_add(&money)
-                        .map_or(Sum::Unknown, |all| Sum::Running {
-                            all,
-                            covered: *covered,
-                        })
-                }
-                (Sum::Unknown, _) | (_, Err(_)) => Sum::Unknown,
+            *sum = match (
+                &*sum,
+                row.parse_money(text, row.first_non_empty_field(amount.currency)),
+            ) {
+                (ColumnTotal::Empty, Ok(all)) => ColumnTotal::Running { all, covered: 0 },
+                (ColumnTotal::Running { all, covered }, Ok(money)) => all
+                    .checked_add(&money)
+                    .map_or(ColumnTotal::Unknown, |all| ColumnTotal::Running {
+                        all,
+                        covered: *covered,
+                    }),
+                (ColumnTotal::Unknown, _) | (_, Err(_)) => ColumnTotal::Unknown,
             };
         }
     }
 
-    /// Checks a row of sums against all lines above it, or against those since the previous one.
-    pub(super) fn check(&mut self, format: &Format, row: &Row<'_>) -> Result<(), String> {
+    /// Checks a totals row against the sum of all report lines above it, or of those since the previous totals row.
+    pub(super) fn check_totals_row(
+        &mut self,
+        format: &SettlementReportFormat,
+        row: &Row<'_>,
+    ) -> Result<(), String> {
         for (sum, amount) in self.0.iter_mut().zip(format.amounts) {
-            let text = row.any(amount.names);
-            if let Sum::Running { all, covered } = sum
-                && let Ok(stated) = row.money(text, all.currency.code())
+            let text = row.first_non_empty_field(amount.names);
+            if let ColumnTotal::Running { all, covered } = sum
+                && let Ok(stated) = row.parse_money(text, all.currency.code())
             {
                 if stated.minor != all.minor && stated.minor != all.minor.saturating_sub(*covered) {
                     return Err(format!(

@@ -3,24 +3,24 @@
 use std::path::Path;
 
 use super::error::BadReport;
-use super::format::{Columns, Format, Row, stranger};
+use super::format::{HeaderColumns, Row, SettlementReportFormat, stranger};
 use super::options::Options;
-use super::source::{self, End, Record};
+use super::source::{self, Record, RecordTerminator};
 
 /// The most records that may come before the header row.
-pub const MOST_ABOVE: usize = 50;
+pub const MAX_RECORDS_BEFORE_HEADER: usize = 50;
 
 /// Passes every record below the header row to `each`, except empty ones and repeated headers.
-pub(super) fn read(
+pub(super) fn read_data_rows(
     file: &Path,
-    format: &Format,
+    format: &SettlementReportFormat,
     options: &Options,
-    each: &mut dyn FnMut(&Columns, &Record) -> Result<(), BadReport>,
+    each: &mut dyn FnMut(&HeaderColumns, &Record) -> Result<(), BadReport>,
 ) -> Result<(), BadReport> {
     let mut above: Vec<Record> = Vec::new();
-    let mut head: Option<Columns> = None;
+    let mut head: Option<HeaderColumns> = None;
     let mut is_head_too_late = false;
-    source::read(file, format, options, &mut |mut record| {
+    source::read_file_records(file, format, options, &mut |mut record| {
         if record.fields.iter().all(String::is_empty) {
             return Ok(());
         }
@@ -35,19 +35,21 @@ pub(super) fn read(
                 each(columns, &record)
             };
         }
-        if let Some(what) = stranger::named(&record.fields, format).filter(|_| !is_head_too_late) {
+        if let Some(what) =
+            stranger::describe_wrong_report(&record.fields, format).filter(|_| !is_head_too_late)
+        {
             return Err(BadReport::Stranger(what));
         }
-        if format.is_head(&record.fields) {
+        if format.is_header_row(&record.fields) {
             if is_head_too_late {
                 let why = format!(
-                    "the column names come after more than {MOST_ABOVE} title rows, which is the \
+                    "the column names come after more than {MAX_RECORDS_BEFORE_HEADER} title rows, which is the \
                      limit. Remove the rows above them"
                 );
                 return Err(BadReport::at_line(record.line, why));
             }
-            head = Some(columns_of(record, format)?);
-        } else if above.len() < MOST_ABOVE {
+            head = Some(columns_from_header(record, format)?);
+        } else if above.len() < MAX_RECORDS_BEFORE_HEADER {
             above.push(record);
         } else {
             is_head_too_late = true;
@@ -55,13 +57,16 @@ pub(super) fn read(
         Ok(())
     })?;
     head.map(drop)
-        .ok_or_else(|| explain_missing_head(&above, format))
+        .ok_or_else(|| missing_header_error(&above, format))
 }
 
-fn columns_of(header: Record, format: &Format) -> Result<Columns, BadReport> {
-    let columns = Columns::new(header.fields);
+fn columns_from_header(
+    header: Record,
+    format: &SettlementReportFormat,
+) -> Result<HeaderColumns, BadReport> {
+    let columns = HeaderColumns::new(header.fields);
     let mut required = format.columns.iter().flat_map(|names| names.iter());
-    match required.find(|name| columns.count(name) > 1) {
+    match required.find(|name| columns.count_with_name(name) > 1) {
         Some(name) => Err(BadReport::at_line(
             header.line,
             format!("two columns are called {name:?}. Remove or rename one of them"),
@@ -70,11 +75,11 @@ fn columns_of(header: Record, format: &Format) -> Result<Columns, BadReport> {
     }
 }
 
-fn explain_missing_head(records: &[Record], format: &Format) -> BadReport {
+fn missing_header_error(records: &[Record], format: &SettlementReportFormat) -> BadReport {
     let is_in_one_cell = |record: &&Record| {
         let cell = record.fields.first().map_or("", String::as_str);
         let names: Vec<String> = cell.split([',', ';', '\t']).map(str::to_owned).collect();
-        format.is_head(&names)
+        format.is_header_row(&names)
     };
     if let Some(record) = records.iter().find(is_in_one_cell) {
         return BadReport::at_line(
@@ -87,9 +92,9 @@ fn explain_missing_head(records: &[Record], format: &Format) -> BadReport {
     let best = records
         .iter()
         .rev()
-        .max_by_key(|record| format.count_columns(&record.fields));
+        .max_by_key(|record| format.count_required_columns_present(&record.fields));
     let wanted = format.wanted;
-    match best.and_then(|record| format.lacks(&record.fields)) {
+    match best.and_then(|record| format.first_missing_column(&record.fields)) {
         None => BadReport::NoHead { wanted },
         Some(missing) => {
             let names = format.columns.iter().filter_map(|names| names.first());
@@ -103,17 +108,17 @@ fn explain_missing_head(records: &[Record], format: &Format) -> BadReport {
     }
 }
 
-/// Checks that the values of each line stand under their own columns.
+/// Checks that the values of each report line are in the right columns.
 #[derive(Debug, Default)]
-pub(super) struct Alignment {
-    /// The number of fields of the first line.
+pub(super) struct ColumnAlignmentCheck {
+    /// The number of fields in the report's first data line.
     first: Option<usize>,
 }
 
-impl Alignment {
-    pub(super) fn check(
+impl ColumnAlignmentCheck {
+    pub(super) fn check_row(
         &mut self,
-        format: &Format,
+        format: &SettlementReportFormat,
         row: &Row<'_>,
         record: &Record,
     ) -> Result<(), BadReport> {
@@ -139,7 +144,7 @@ impl Alignment {
                  or load the provider's original file",
             ));
         }
-        if found < wanted && record.end == End::OfFile {
+        if found < wanted && record.end == RecordTerminator::OfFile {
             return Err(BadReport::CutOff { line });
         }
         let named = names
@@ -165,13 +170,13 @@ impl Alignment {
 }
 
 /// Whether an amount looks like the first half of `12,05`, with the second in the next field.
-fn has_split_amount(format: &Format, row: &Row<'_>) -> bool {
+fn has_split_amount(format: &SettlementReportFormat, row: &Row<'_>) -> bool {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
     let mut places = format
         .amounts
         .iter()
         .flat_map(|amount| amount.names)
-        .filter_map(|name| row.columns.place(name));
+        .filter_map(|name| row.columns.column_index(name));
     places.any(|place| match row.fields.get(place..) {
         Some([whole, next, ..]) => {
             let next = next.split('.').next().unwrap_or_default();

@@ -13,47 +13,56 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::{self, Given};
-use call::{Answered, CallOutcome, Failed, call};
+use super::reading::{self, SqlParameter};
+use call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
-use guard::log::{LogEntry, Outcome, RefusedEvent};
-use guard::plan::{Armed, Command, PendingCommand};
+use guard::log::{LogEntry, Outcome, RefusedActionEvent};
+use guard::plan::{Armed, Command, PendingExternalCommand};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::application::CommandEnd;
+use payments::application::FinishCommandOutcome;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::LogId;
 use pgconnect::Session;
 
 impl PgStore {
-    /// Carries out an armed change, as a batch of one.
-    pub async fn act(&self, armed: Armed) -> Outcome {
-        only(self.act_on_many(vec![armed]).await)
+    /// Carries out one change that has passed the guard, as a batch of one.
+    pub async fn execute_guarded_change(&self, armed: Armed) -> Outcome {
+        single_call_outcome(self.execute_guarded_changes(vec![armed]).await)
     }
 
     /// Makes, decides or withdraws a request for approval, as a batch of one.
-    pub async fn consent(&self, consent: ApprovalAction) -> Outcome {
-        only(self.consent_to_many(vec![consent]).await)
+    pub async fn submit_approval_action(&self, consent: ApprovalAction) -> Outcome {
+        single_call_outcome(self.submit_approval_actions(vec![consent]).await)
     }
 
-    /// Logs that an operator has acknowledged a finding.
-    pub async fn acknowledge(&self, acknowledgement: Acknowledgement) -> Outcome {
-        let call = ("do_acknowledge".to_owned(), acknowledgement.order());
-        only(self.carry_out(vec![call]).await)
+    /// Writes to the audit log that an operator has acknowledged a reconciliation finding.
+    pub async fn acknowledge_finding(&self, acknowledgement: Acknowledgement) -> Outcome {
+        let call = (
+            "do_acknowledge".to_owned(),
+            acknowledgement.database_command(),
+        );
+        single_call_outcome(self.run_audited_calls(vec![call]).await)
     }
 
     /// Tells the polls and live reconciliation that something may have changed.
-    fn note_write(&self) {
-        crate::locked(&self.shared_state).has_written = true;
+    fn notify_of_write(&self) {
+        crate::lock_ignoring_poison(&self.shared_state).has_written = true;
         self.writes.send_replace(());
     }
 
-    /// Writes the intent of a look-up, before the provider is asked.
-    pub async fn begin_lookup(&self, armed: &Armed) -> Result<LogId, StoreError> {
-        let mut line = ready(self).await?;
-        let answer = call(self, &mut line, "do_intent", json!(armed.order())).await;
-        let begun = intent_of(self, armed.order(), answer);
+    /// Writes the intent of a provider look-up to the audit log, before the provider is asked.
+    pub async fn log_provider_lookup_intent(&self, armed: &Armed) -> Result<LogId, StoreError> {
+        let mut line = open_write_session(self).await?;
+        let answer = call_guarded_function(
+            self,
+            &mut line,
+            "do_intent",
+            json!(armed.database_command()),
+        )
+        .await;
+        let begun = intent_id_from_response(self, armed.database_command(), answer);
         line.close().await;
         begun.map_err(|outcome| StoreError::CannotAnswer {
             why: match outcome {
@@ -67,89 +76,104 @@ impl PgStore {
         })
     }
 
-    /// Stores the result of a look-up, together with the outcome of its intent.
-    pub async fn keep(&self, armed: Armed, intent: LogId, evidence: &Evidence) -> Outcome {
-        let mut line = match ready(self).await {
+    /// Stores the result of a provider look-up, together with the outcome of its intent in the audit log.
+    pub async fn store_lookup_result(
+        &self,
+        armed: Armed,
+        intent: LogId,
+        evidence: &Evidence,
+    ) -> Outcome {
+        let mut line = match open_write_session(self).await {
             Ok(line) => line,
             Err(why) => {
-                self.note_cut_off(armed.order());
+                self.record_interrupted_call(armed.database_command());
                 return Outcome::Refused {
                     why: format!("{why}. The provider's response is kept for this session only."),
                 };
             }
         };
-        let order = Follows {
+        let order = CommandWithAuditIntent {
             intent,
-            evidence: Some(stored(evidence)),
-            order: armed.order(),
+            evidence: Some(evidence_to_json(evidence)),
+            order: armed.database_command(),
         };
-        let answer = call(self, &mut line, "do_evidence", json!(order)).await;
-        let (outcome, state) = outcome_of_call(self, &order, answer);
+        let answer = call_guarded_function(self, &mut line, "do_evidence", json!(order)).await;
+        let (outcome, state) = interpret_guarded_call_response(self, &order, answer);
         match state {
             // The connection is unusable, and the call that was sent on it must not be cancelled.
-            IntentState::InDoubt => return outcome,
-            IntentState::Open => close(self, &mut line, &order).await,
-            IntentState::Ended => {}
+            AuditIntentState::InDoubt => return outcome,
+            AuditIntentState::Open => close_intent_as_not_done(self, &mut line, &order).await,
+            AuditIntentState::Ended => {}
         }
         line.close().await;
         outcome
     }
 
-    /// Returns the result of an intent whose outcome is Unknown. Closes it as "not done" if the
-    /// change can no longer happen.
-    pub async fn read_back(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
-        if let Some(entry) = outcome_of(self, intent).await? {
+    /// Returns the audit log entry that ends an intent whose outcome was Unknown. Closes the intent as "not done" if
+    /// the change can no longer happen.
+    pub async fn resolve_unknown_outcome(
+        &self,
+        intent: LogId,
+    ) -> Result<Option<LogEntry>, StoreError> {
+        if let Some(entry) = read_intent_outcome(self, intent).await? {
             return Ok(Some(entry));
         }
-        let mut line = ready(self).await?;
+        let mut line = open_write_session(self).await?;
         let order = json!({ "intent": intent, "reason": "checked afterwards: the change did not reach the database" });
-        let closed = call(self, &mut line, "do_close", order).await;
+        let closed = call_guarded_function(self, &mut line, "do_close", order).await;
         line.close().await;
         closed?;
-        outcome_of(self, intent).await
+        read_intent_outcome(self, intent).await
     }
 
-    /// Logs that the team's command is about to start. It may be started only if this succeeds, which it does once per decision.
-    pub async fn start_command(&self, command: &PendingCommand) -> Result<(), StoreError> {
-        let line = command.line().to_string();
-        self.log_command(command, "started", &line).await
-    }
-
-    /// Logs how the team's command ended.
-    pub async fn end_command(
+    /// Logs that the team's `[finish]` command is about to start. The command may be started only if this succeeds,
+    /// which it does once per resume decision.
+    pub async fn log_finish_command_start(
         &self,
-        command: PendingCommand,
-        end: &CommandEnd,
+        command: &PendingExternalCommand,
     ) -> Result<(), StoreError> {
-        self.log_command(&command, end.as_str(), &end.to_string())
+        let line = command.command_line().to_string();
+        self.log_finish_command_event(command, "started", &line)
             .await
     }
 
-    async fn log_command(
+    /// Writes to the audit log how the team's `[finish]` command ended.
+    pub async fn log_finish_command_end(
         &self,
-        command: &PendingCommand,
+        command: PendingExternalCommand,
+        end: &FinishCommandOutcome,
+    ) -> Result<(), StoreError> {
+        self.log_finish_command_event(&command, end.as_str(), &end.to_string())
+            .await
+    }
+
+    async fn log_finish_command_event(
+        &self,
+        command: &PendingExternalCommand,
         result: &str,
         why: &str,
     ) -> Result<(), StoreError> {
-        let mut line = ready(self).await?;
-        let report = CommandReport {
+        let mut line = open_write_session(self).await?;
+        let report = FinishCommandLogEvent {
             result,
             why,
-            order: command.order(),
+            order: command.database_command(),
         };
-        let answer = call(self, &mut line, "do_command", json!(report)).await;
+        let answer = call_guarded_function(self, &mut line, "do_command", json!(report)).await;
         line.close().await;
-        let Answered { word, why, .. } = answer?;
-        if word == CallOutcome::Done {
+        let GuardedCallResponse { word, why, .. } = answer?;
+        if word == GuardedCallOutcome::Done {
             Ok(())
         } else {
-            Err(StoreError::CannotAnswer { why: sentence(why) })
+            Err(StoreError::CannotAnswer {
+                why: refusal_reason_or_default(why),
+            })
         }
     }
 
     /// Logs that something was refused in the console, such as a typed removal command.
-    pub async fn refused(&self, event: &RefusedEvent) -> Result<(), StoreError> {
-        let mut line = ready(self).await?;
+    pub async fn log_refused_command(&self, event: &RefusedActionEvent) -> Result<(), StoreError> {
+        let mut line = open_write_session(self).await?;
         let order = json!({
             "action": "refused command",
             "environment": event.environment,
@@ -158,28 +182,30 @@ impl PgStore {
             "scope": event.target.as_ref().map(|id| &id.scope),
             "key": event.target.as_ref().map(|id| &id.key),
         });
-        let answer = call(self, &mut line, "do_refusal", order).await;
+        let answer = call_guarded_function(self, &mut line, "do_refusal", order).await;
         line.close().await;
         match answer? {
-            Answered {
-                word: CallOutcome::Done,
+            GuardedCallResponse {
+                word: GuardedCallOutcome::Done,
                 ..
             } => Ok(()),
-            Answered { why, .. } => Err(StoreError::CannotAnswer { why: sentence(why) }),
+            GuardedCallResponse { why, .. } => Err(StoreError::CannotAnswer {
+                why: refusal_reason_or_default(why),
+            }),
         }
     }
 }
 
-/// Returns the outcome of a batch of one.
-fn only(mut outcomes: Vec<Outcome>) -> Outcome {
+/// Returns the only outcome of a batch that had one guarded call.
+fn single_call_outcome(mut outcomes: Vec<Outcome>) -> Outcome {
     outcomes.pop().unwrap_or_else(|| Outcome::Unknown {
         why: "The database sent no response.".to_owned(),
         intent: None,
     })
 }
 
-fn function_of(consent: &ApprovalAction) -> &'static str {
-    match consent.order().action {
+fn approval_function_name(consent: &ApprovalAction) -> &'static str {
+    match consent.database_command().action {
         "ask" => "do_ask",
         "withdraw" => "do_withdraw",
         "dispute" => "do_dispute",
@@ -188,41 +214,43 @@ fn function_of(consent: &ApprovalAction) -> &'static str {
 }
 
 /// Opens a new connection, provided that changes are allowed in this database.
-pub(super) async fn ready(store: &PgStore) -> Result<Session, StoreError> {
-    let bound = store.bound().await?;
+pub(super) async fn open_write_session(store: &PgStore) -> Result<Session, StoreError> {
+    let bound = store.get_or_inspect_database().await?;
     if let Some(why) = &bound.facts.read_only {
         return Err(StoreError::CannotAnswer {
             why: why.trim_end_matches('.').to_owned(),
         });
     }
-    reading::open(&store.options).await
+    reading::open_console_session(&store.options).await
 }
 
-/// Returns the id of an intent, or the outcome of an action whose intent was not logged.
-fn intent_of(
+/// Returns the audit log id of the intent that was just written, or the action's outcome if its intent was not logged.
+fn intent_id_from_response(
     store: &PgStore,
     order: &Command,
-    answer: Result<Answered, Failed>,
+    answer: Result<GuardedCallResponse, GuardedCallError>,
 ) -> Result<LogId, Outcome> {
     let refused = |why: String| Outcome::Refused { why };
     match answer {
-        Ok(Answered {
-            word: CallOutcome::Done,
+        Ok(GuardedCallResponse {
+            word: GuardedCallOutcome::Done,
             log: Some(intent),
             ..
         }) => Ok(intent),
-        Ok(Answered {
-            word: CallOutcome::Conflict,
+        Ok(GuardedCallResponse {
+            word: GuardedCallOutcome::Conflict,
             why,
             ..
-        }) => Err(Outcome::Conflict { why: sentence(why) }),
-        Ok(Answered { why, .. }) => Err(refused(sentence(why))),
-        Err(Failed::Conflict(why)) => Err(Outcome::Conflict {
+        }) => Err(Outcome::Conflict {
+            why: refusal_reason_or_default(why),
+        }),
+        Ok(GuardedCallResponse { why, .. }) => Err(refused(refusal_reason_or_default(why))),
+        Err(GuardedCallError::Conflict(why)) => Err(Outcome::Conflict {
             why: format!("{why} Nothing was changed."),
         }),
-        Err(Failed::Nothing(why)) => Err(refused(format!("{why} Nothing was changed."))),
-        Err(Failed::Lost(why)) => {
-            store.note_cut_off(order);
+        Err(GuardedCallError::Nothing(why)) => Err(refused(format!("{why} Nothing was changed."))),
+        Err(GuardedCallError::Lost(why)) => {
+            store.record_interrupted_call(order);
             Err(refused(format!(
                 "{why} The connection was lost before the change was sent, so nothing was \
                  changed."
@@ -231,88 +259,103 @@ fn intent_of(
     }
 }
 
-/// The state in which a call has left its intent.
+/// The state in which a guarded call has left its intent entry in the audit log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum IntentState {
-    /// The call has logged its outcome.
+enum AuditIntentState {
+    /// The guarded call has written its outcome to the audit log.
     Ended,
-    /// The call changed nothing and logged no outcome.
+    /// The guarded call changed nothing and wrote no outcome to the audit log.
     Open,
-    /// The connection was lost.
+    /// The connection was lost, so the outcome of the guarded call is not known.
     InDoubt,
 }
 
-fn outcome_of_call(
+fn interpret_guarded_call_response(
     store: &PgStore,
-    order: &Follows<'_>,
-    answer: Result<Answered, Failed>,
-) -> (Outcome, IntentState) {
+    order: &CommandWithAuditIntent<'_>,
+    answer: Result<GuardedCallResponse, GuardedCallError>,
+) -> (Outcome, AuditIntentState) {
     match answer {
         // What the function read back stays in the log: the console reads the record back on its own.
-        Ok(Answered {
-            word: CallOutcome::Done,
+        Ok(GuardedCallResponse {
+            word: GuardedCallOutcome::Done,
             why,
             log,
             ..
-        }) => (Outcome::Done { log, detail: why }, IntentState::Ended),
-        Ok(Answered {
-            word: CallOutcome::Refused,
+        }) => (Outcome::Done { log, detail: why }, AuditIntentState::Ended),
+        Ok(GuardedCallResponse {
+            word: GuardedCallOutcome::Refused,
             why,
             ..
-        }) => (Outcome::Refused { why: sentence(why) }, IntentState::Ended),
-        Ok(Answered {
-            word: CallOutcome::Conflict,
+        }) => (
+            Outcome::Refused {
+                why: refusal_reason_or_default(why),
+            },
+            AuditIntentState::Ended,
+        ),
+        Ok(GuardedCallResponse {
+            word: GuardedCallOutcome::Conflict,
             why,
             log,
             ..
         }) => (
-            Outcome::Conflict { why: sentence(why) },
-            log.map_or(IntentState::Open, |_| IntentState::Ended),
+            Outcome::Conflict {
+                why: refusal_reason_or_default(why),
+            },
+            log.map_or(AuditIntentState::Open, |_| AuditIntentState::Ended),
         ),
-        Err(Failed::Conflict(why)) => (
+        Err(GuardedCallError::Conflict(why)) => (
             Outcome::Conflict {
                 why: format!("{why} Nothing was changed."),
             },
-            IntentState::Open,
+            AuditIntentState::Open,
         ),
-        Err(Failed::Nothing(why)) => (
+        Err(GuardedCallError::Nothing(why)) => (
             Outcome::Refused {
                 why: format!("{why} Nothing was changed."),
             },
-            IntentState::Open,
+            AuditIntentState::Open,
         ),
-        Err(Failed::Lost(why)) => {
-            store.note_cut_off(order.order);
+        Err(GuardedCallError::Lost(why)) => {
+            store.record_interrupted_call(order.order);
             let why = format!("{why} The change may or may not have been made.");
             (
                 Outcome::Unknown {
                     why,
                     intent: Some(order.intent),
                 },
-                IntentState::InDoubt,
+                AuditIntentState::InDoubt,
             )
         }
     }
 }
 
-/// Gives an intent its outcome "not done". When that fails it stays open, and is read back later.
-async fn close(store: &PgStore, line: &mut Session, order: &Follows<'_>) {
+/// Closes an intent in the audit log with the outcome "not done". If that fails, the intent stays open and is verified
+/// later.
+async fn close_intent_as_not_done(
+    store: &PgStore,
+    line: &mut Session,
+    order: &CommandWithAuditIntent<'_>,
+) {
     let (intent, who) = (order.intent, &order.order.operator);
     let closing = json!({ "intent": intent, "operator": who, "reason": "the server reported an error: nothing was changed" });
     if !matches!(
-        call(store, line, "do_close", closing).await,
-        Ok(Answered {
-            word: CallOutcome::Done,
+        call_guarded_function(store, line, "do_close", closing).await,
+        Ok(GuardedCallResponse {
+            word: GuardedCallOutcome::Done,
             ..
         })
     ) {
-        store.note_cut_off(order.order);
+        store.record_interrupted_call(order.order);
     }
 }
 
-async fn outcome_of(store: &PgStore, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
+async fn read_intent_outcome(
+    store: &PgStore,
+    intent: LogId,
+) -> Result<Option<LogEntry>, StoreError> {
     Ok(store
-        .ask(NamedQuery::Outcome, &[Given::Int(intent.0)])
+        .run_interactive_query(NamedQuery::Outcome, &[SqlParameter::Int(intent.0)])
         .await?
         .0
         .into_iter()
@@ -321,7 +364,7 @@ async fn outcome_of(store: &PgStore, intent: LogId) -> Result<Option<LogEntry>, 
 
 /// An order after its intent was written.
 #[derive(Serialize)]
-struct Follows<'a> {
+struct CommandWithAuditIntent<'a> {
     intent: LogId,
     #[serde(skip_serializing_if = "Option::is_none")]
     evidence: Option<Value>,
@@ -331,15 +374,15 @@ struct Follows<'a> {
 
 /// The start or the end of the team's command, with the order that stored its decision.
 #[derive(Serialize)]
-struct CommandReport<'a> {
+struct FinishCommandLogEvent<'a> {
     result: &'a str,
     why: &'a str,
     #[serde(flatten)]
     order: &'a Command,
 }
 
-/// Evidence as the database keeps it.
-fn stored(evidence: &Evidence) -> Value {
+/// Converts the result of a provider look-up to the JSON form that the database stores.
+fn evidence_to_json(evidence: &Evidence) -> Value {
     let (outcome, absence, why, observed) = match &evidence.outcome {
         LookupOutcome::Found {
             observed,
@@ -362,7 +405,7 @@ fn stored(evidence: &Evidence) -> Value {
     })
 }
 
-fn sentence(why: Option<String>) -> String {
+fn refusal_reason_or_default(why: Option<String>) -> String {
     why.unwrap_or_else(|| "The database gave no reason.".to_owned())
 }
 
@@ -398,14 +441,14 @@ mod tests {
             absence: Absence::Consistent,
             why: "no such object".to_owned(),
         };
-        let stored_absent = stored(&evidence(absent));
+        let stored_absent = evidence_to_json(&evidence(absent));
         assert_eq!(stored_absent["outcome"], "not_found");
         assert_eq!(stored_absent["definitive"], true);
         let timed_out = LookupOutcome::Unreachable {
             why: "503".to_owned(),
             retry_after_s: Some(3),
         };
-        let stored_silent = stored(&evidence(timed_out));
+        let stored_silent = evidence_to_json(&evidence(timed_out));
         assert_eq!(
             (&stored_silent["outcome"], &stored_silent["definitive"]),
             (&json!("unreachable"), &json!(false))

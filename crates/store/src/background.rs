@@ -6,48 +6,51 @@
 
 use std::time::Duration;
 
-use super::connect::{Asking, Bound, Standing};
-use super::poll::rates::{back_fill, give_up_back_fill, wants_back_fill};
+use super::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
+use super::poll::rates::{
+    abandon_request_rate_back_fill, back_fill_request_count_batch, needs_request_rate_back_fill,
+};
 use super::poll::rules;
 use super::postgres::PgStore;
-use super::reading::{Ahead, Plans, Reading, only};
-use super::{clock, locked};
-use monitor::snapshot::Attention;
+use super::reading::{PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, expect_single_row};
+use super::{lock_ignoring_poison, monotonic_now};
+use monitor::snapshot::OperatorAttention;
 use monitor::store_error::StoreError;
 
-/// On Citus even an empty slice takes longer than a slice should on one server, so slices would never grow. They may take this many
-/// times as long there.
-const LONGER_ON_CITUS: f64 = 20.0;
+/// On Citus, checking a rule on one time range of older rows may take this many times as long. Even an empty range
+/// takes longer there than the target for one server, so the ranges would otherwise never grow.
+const CITUS_RULE_CHECK_TIME_FACTOR: f64 = 20.0;
 
-/// The length of one batch of checks on older rows, and the timeout of one statement in it.
-const SITTING: Duration = Duration::from_millis(50);
-const SLICES_WITHIN: Duration = Duration::from_secs(5);
+/// The duration of one batch of rule checks on older rows. The next constant limits the time of the statements in a
+/// batch.
+const RULE_BATCH_DURATION: Duration = Duration::from_millis(50);
+const RULE_BATCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// After each batch, checks of older rows pause this many times as long, which limits them to one
 /// per cent of one processor.
-const BUDGET: u32 = 100;
+const RULE_BATCH_PAUSE_FACTOR: u32 = 100;
 
 /// After connecting, older rows are checked for this long in longer batches without a pause,
 /// because a user who opens a console wants to see recent violations.
-const AT_ONCE: Duration = Duration::from_secs(1);
-const FIRST_SITTINGS: Duration = Duration::from_millis(250);
+const STARTUP_RULE_CHECK_DURATION: Duration = Duration::from_secs(1);
+const STARTUP_RULE_BATCH_DURATION: Duration = Duration::from_millis(250);
 
-const SHORT_REST: Duration = Duration::from_millis(50);
+const SHORT_BACKGROUND_PAUSE: Duration = Duration::from_millis(50);
 
 /// Counts the connected consoles. Each has one session for polls and one for background work,
 /// except that a distant console has only one and counts as half. Opening many sessions can slow
 /// other consoles down, but cannot stop them.
-const CONSOLES: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
+const COUNT_CONSOLES_SQL: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
     WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()";
-const MOST_CONSOLES: u32 = 20;
+const MAX_COUNTED_CONSOLES: u32 = 20;
 
 /// The result of one step of background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Background {
-    /// One step was done. The next may follow after this pause, which leaves the server time for
-    /// other clients.
+pub enum BackgroundWorkOutcome {
+    /// One background task was done. The next may follow after this pause, which leaves the server time for other
+    /// clients.
     Worked { rest: Duration },
-    /// Nothing is due: come back after the next poll.
+    /// No background work is due until after the next poll.
     Idle,
 }
 
@@ -57,48 +60,62 @@ impl PgStore {
     /// # Errors
     /// The database went away, or a piece could not be read; what that means for the screen is already
     /// in the next snapshot.
-    pub async fn run_background(&self) -> Result<Background, StoreError> {
-        let Some((looked, bound)) = self.known() else {
-            return Ok(Background::Idle);
+    pub async fn run_next_background_task(&self) -> Result<BackgroundWorkOutcome, StoreError> {
+        let Some((looked, bound)) = self.cached_database_inspection() else {
+            return Ok(BackgroundWorkOutcome::Idle);
         };
         let mut line = self.background_connection.lock().await;
-        if let Some(spare) = line.take_if(|_| self.attention() == Attention::Distant) {
+        if let Some(spare) =
+            line.take_if(|_| self.user_attention_level() == OperatorAttention::Distant)
+        {
             spare.close().await;
         }
-        if let Err(why) = self.close_cut_off(&bound.facts.role).await {
+        if let Err(why) = self.resolve_interrupted_call(&bound.facts.role).await {
             tracing::warn!(%why, "an interrupted action could not be closed in the audit log yet");
         }
-        let age = clock().duration_since(looked);
+        let age = monotonic_now().duration_since(looked);
         let due = match bound.standing {
-            Standing::Whole => false,
-            Standing::Glanced => {
-                self.bound().await?;
-                return Ok(Background::Worked { rest: SHORT_REST });
+            InspectionStatus::Whole => false,
+            InspectionStatus::Glanced => {
+                self.get_or_inspect_database().await?;
+                return Ok(BackgroundWorkOutcome::Worked {
+                    rest: SHORT_BACKGROUND_PAUSE,
+                });
             }
-            Standing::CutShort => age >= self.options.look_again,
-            Standing::Unfit => age >= self.options.look_again.saturating_mul(6),
+            InspectionStatus::CutShort => age >= self.options.look_again,
+            InspectionStatus::Unfit => age >= self.options.look_again.saturating_mul(6),
         };
         if due {
-            self.inspect().await?;
-            return Ok(Background::Worked { rest: SHORT_REST });
+            self.inspect_database().await?;
+            return Ok(BackgroundWorkOutcome::Worked {
+                rest: SHORT_BACKGROUND_PAUSE,
+            });
         }
-        if wants_back_fill(&locked(&self.shared_state)) {
-            return self.one_slice(&mut line, &bound).await;
+        if needs_request_rate_back_fill(&lock_ignoring_poison(&self.shared_state)) {
+            return self.back_fill_request_rates(&mut line, &bound).await;
         }
-        self.some_slices(&mut line, &bound).await
+        self.check_rules_on_older_rows(&mut line, &bound).await
     }
 
-    /// A distant database is polled so seldom that one connection serves both.
+    /// Runs a read on the background connection. A database that is not on the screen is polled so seldom that its
+    /// polling connection is used instead.
     async fn read_in_background<T>(
         &self,
-        kept: &mut Option<Reading>,
+        kept: &mut Option<ReadOnlyConnection>,
         time: Duration,
         what: &str,
-        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+        work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        if self.attention() != Attention::Distant {
+        if self.user_attention_level() != OperatorAttention::Distant {
             return self
-                .read(kept, Plans::Kept, time, what, Ahead::default(), work)
+                .run_read_transaction(
+                    kept,
+                    QueryPlanCaching::Kept,
+                    time,
+                    what,
+                    PrefetchRequests::default(),
+                    work,
+                )
                 .await;
         }
         let lost = || {
@@ -106,18 +123,22 @@ impl PgStore {
                 why: "the connection was lost".to_owned(),
             })
         };
-        self.between_polls(time, what, work)
+        self.read_on_polling_connection(time, what, work)
             .await
             .unwrap_or_else(lost)
     }
 
-    async fn one_slice(
+    async fn back_fill_request_rates(
         &self,
-        kept: &mut Option<Reading>,
-        bound: &Bound,
-    ) -> Result<Background, StoreError> {
-        let work = async |reading: &mut Reading| {
-            back_fill(&mut Asking { bound, reading }, &self.shared_state).await
+        kept: &mut Option<ReadOnlyConnection>,
+        bound: &DatabaseInspection,
+    ) -> Result<BackgroundWorkOutcome, StoreError> {
+        let work = async |reading: &mut ReadOnlyConnection| {
+            back_fill_request_count_batch(
+                &mut QueryTransaction { bound, reading },
+                &self.shared_state,
+            )
+            .await
         };
         match self
             .read_in_background(
@@ -128,46 +149,57 @@ impl PgStore {
             )
             .await
         {
-            Ok(()) => Ok(Background::Worked { rest: SHORT_REST }),
+            Ok(()) => Ok(BackgroundWorkOutcome::Worked {
+                rest: SHORT_BACKGROUND_PAUSE,
+            }),
             Err(error @ (StoreError::TimedOut { .. } | StoreError::Unreachable { .. })) => {
                 Err(error)
             }
             Err(error) => {
-                give_up_back_fill(&mut locked(&self.shared_state));
+                abandon_request_rate_back_fill(&mut lock_ignoring_poison(&self.shared_state));
                 Err(error)
             }
         }
     }
 
-    /// Checks a few slices of older rows for the rules that are next in turn, in one transaction.
-    async fn some_slices(
+    /// Checks a few time ranges of older rows against the rules whose turn it is, in one transaction.
+    async fn check_rules_on_older_rows(
         &self,
-        kept: &mut Option<Reading>,
-        bound: &Bound,
-    ) -> Result<Background, StoreError> {
+        kept: &mut Option<ReadOnlyConnection>,
+        bound: &DatabaseInspection,
+    ) -> Result<BackgroundWorkOutcome, StoreError> {
         let next = || {
-            locked(&self.shared_state)
+            lock_ignoring_poison(&self.shared_state)
                 .rules
-                .next_slice(&bound.profile.rules, &self.options)
+                .next_older_rows_check(&bound.profile.rules, &self.options)
         };
         if next().is_none() {
-            return Ok(Background::Idle);
+            return Ok(BackgroundWorkOutcome::Idle);
         }
-        let time = self.options.audit_within.min(SLICES_WITHIN);
-        let at_once = AT_ONCE.saturating_sub(locked(&self.shared_state).rules.spent);
-        let work = async |reading: &mut Reading| {
-            let began = clock();
+        let time = self.options.audit_within.min(RULE_BATCH_TIMEOUT);
+        let at_once = STARTUP_RULE_CHECK_DURATION
+            .saturating_sub(lock_ignoring_poison(&self.shared_state).rules.spent);
+        let work = async |reading: &mut ReadOnlyConnection| {
+            let began = monotonic_now();
             let spent_before = reading.spent;
             let mut failed_for = Duration::ZERO;
-            let consoles: i64 = only(reading.own(CONSOLES, &[]).await?)?;
-            while clock().duration_since(began) < at_once.clamp(SITTING, FIRST_SITTINGS) {
+            let consoles: i64 =
+                expect_single_row(reading.query_catalogue(COUNT_CONSOLES_SQL, &[]).await?)?;
+            while monotonic_now().duration_since(began)
+                < at_once.clamp(RULE_BATCH_DURATION, STARTUP_RULE_BATCH_DURATION)
+            {
                 let Some((file, slice)) = next() else { break };
                 let before = reading.spent;
-                let asked = clock();
+                let asked = monotonic_now();
                 let now = reading.now;
-                let found =
-                    rules::ask(file, slice.stretch(), &self.options.policy.rules, reading).await;
-                reading.lost()?;
+                let found = rules::fetch_rule_violations(
+                    file,
+                    slice.time_range(),
+                    &self.options.policy.rules,
+                    reading,
+                )
+                .await;
+                reading.ensure_not_lost()?;
                 let found = found.map_err(|why| {
                     format!(
                         "older rows could not be checked against rule {}: {why}",
@@ -177,15 +209,17 @@ impl PgStore {
                 // The server's own time leaves out the network. A query that failed has none.
                 let mut took = match found {
                     Ok(_) => reading.spent.saturating_sub(before),
-                    Err(_) => clock().duration_since(asked),
+                    Err(_) => monotonic_now().duration_since(asked),
                 };
                 failed_for += if found.is_ok() { Duration::ZERO } else { took };
-                if found.is_ok() && bound.schema.is_distributed() {
-                    took = took.div_f64(LONGER_ON_CITUS);
+                if found.is_ok() && bound.schema.is_citus_coordinator() {
+                    took = took.div_f64(CITUS_RULE_CHECK_TIME_FACTOR);
                 }
-                let cache = &mut locked(&self.shared_state).rules;
-                cache.count_slice(file, took);
-                cache.entry(file).sliced(slice, found, now, took);
+                let cache = &mut lock_ignoring_poison(&self.shared_state).rules;
+                cache.record_recheck_time(file, took);
+                cache
+                    .rule_state_mut(file)
+                    .record_older_rows_result(slice, found, now, took);
             }
             Ok((
                 u32::try_from(consoles).unwrap_or(u32::MAX),
@@ -195,13 +229,15 @@ impl PgStore {
         let (consoles, took) = self
             .read_in_background(kept, time, "checking older rows", work)
             .await?;
-        locked(&self.shared_state).rules.spent += took;
-        let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
-        Ok(Background::Worked {
+        lock_ignoring_poison(&self.shared_state).rules.spent += took;
+        let shares = consoles
+            .clamp(1, MAX_COUNTED_CONSOLES)
+            .saturating_mul(RULE_BATCH_PAUSE_FACTOR);
+        Ok(BackgroundWorkOutcome::Worked {
             rest: took
                 .saturating_sub(at_once)
                 .saturating_mul(shares)
-                .max(SHORT_REST),
+                .max(SHORT_BACKGROUND_PAUSE),
         })
     }
 }

@@ -6,32 +6,33 @@
 use chrono::Datelike as _;
 use futures_util::StreamExt as _;
 use payments::fault::step;
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::Instant;
 use sqlx::postgres::PgRow;
 use sqlx::{Either, Executor as _, PgConnection};
 
-use crate::reading::Given;
+use crate::reading::SqlParameter;
 
-/// The separator has a line of its own, so that a trailing comment cannot hide it.
-const SEPARATOR: &str = "\n;\n";
+/// The separator between the statements of a batch. It has a line of its own, so that a trailing comment cannot hide
+/// it.
+const STATEMENT_SEPARATOR: &str = "\n;\n";
 
-/// The text of one message. The server runs its statements in order, and stops at the first error.
+/// Several SQL statements that are sent as one message. The server runs them in order, and stops at the first error.
 #[derive(Debug, Default)]
-pub(crate) struct Batch {
+pub(crate) struct StatementBatch {
     text: String,
 }
 
 /// The rows of each statement that completed, and the error of the one after them.
-pub(crate) struct Response {
+pub(crate) struct StatementBatchResponse {
     pub results: Vec<Vec<PgRow>>,
     pub error: Option<sqlx::Error>,
 }
 
-impl Batch {
+impl StatementBatch {
     pub fn push(&mut self, statement: &str) {
         if !self.text.is_empty() {
-            self.text.push_str(SEPARATOR);
+            self.text.push_str(STATEMENT_SEPARATOR);
         }
         self.text.push_str(statement);
     }
@@ -40,15 +41,15 @@ impl Batch {
         &self.text
     }
 
-    /// Sends the message. `kind` and `about` name the step for fault injection.
+    /// Sends the batch of statements. `kind` and `about` name this point for fault injection.
     pub async fn send(
         &self,
         connection: &mut PgConnection,
         kind: &'static str,
         about: &str,
-    ) -> Response {
+    ) -> StatementBatchResponse {
         let receiving = async {
-            let mut received = connection.fetch_many(crate::batched(self));
+            let mut received = connection.fetch_many(crate::trusted_batch_sql(self));
             let mut results = Vec::new();
             let mut rows = Vec::new();
             while let Some(item) = received.next().await {
@@ -57,34 +58,34 @@ impl Batch {
                     Ok(Either::Right(row)) => rows.push(row),
                     Err(error) => {
                         let error = Some(error);
-                        return Response { results, error };
+                        return StatementBatchResponse { results, error };
                     }
                 }
             }
             let error = None;
-            Response { results, error }
+            StatementBatchResponse { results, error }
         };
         step(kind, about, receiving).await
     }
 }
 
-/// Returns an expression whose value is this text.
-pub(crate) fn text_literal(text: &str) -> String {
+/// Returns an SQL expression whose value is this text.
+pub(crate) fn sql_text_literal(text: &str) -> String {
     format!(
         "pg_catalog.convert_from(pg_catalog.decode('{}', 'hex'), 'UTF8')",
-        hex(text.as_bytes())
+        encode_hex(text.as_bytes())
     )
 }
 
-fn time_literal(at: Instant) -> String {
+fn sql_timestamp_literal(at: Instant) -> String {
     let (is_common_era, year) = at.year_ce();
     let era = if is_common_era { "" } else { " BC" };
     let rest = at.format("%m-%d %H:%M:%S%.6f");
     format!("'{year:04}-{rest}+00{era}'")
 }
 
-impl Given {
-    pub(crate) fn type_name(&self) -> &'static str {
+impl SqlParameter {
+    pub(crate) fn postgres_type_name(&self) -> &'static str {
         match self {
             Self::Int(_) => "bigint",
             Self::Text(_) | Self::Null => "text",
@@ -95,17 +96,17 @@ impl Given {
     }
 
     /// Returns the value as an argument of `EXECUTE`.
-    pub(crate) fn literal(&self) -> String {
+    pub(crate) fn to_sql_literal(&self) -> String {
         match self {
             Self::Int(number) => format!("'{number}'"),
-            Self::Text(text) => text_literal(text),
+            Self::Text(text) => sql_text_literal(text),
             Self::Texts(texts) => {
-                let items: Vec<String> = texts.iter().map(|text| text_literal(text)).collect();
+                let items: Vec<String> = texts.iter().map(|text| sql_text_literal(text)).collect();
                 format!("ARRAY[{}]::text[]", items.join(", "))
             }
             Self::Null => "NULL".to_owned(),
-            Self::At(at) => time_literal(*at),
-            Self::Json(document) => format!("{}::jsonb", text_literal(document.get())),
+            Self::At(at) => sql_timestamp_literal(*at),
+            Self::Json(document) => format!("{}::jsonb", sql_text_literal(document.get())),
         }
     }
 }
@@ -117,14 +118,14 @@ mod tests {
     #[test]
     fn text_is_sent_in_hexadecimal() {
         assert_eq!(
-            Given::Text("';\\é".to_owned()).literal(),
+            SqlParameter::Text("';\\é".to_owned()).to_sql_literal(),
             "pg_catalog.convert_from(pg_catalog.decode('273b5cc3a9', 'hex'), 'UTF8')"
         );
     }
 
     #[test]
     fn times_keep_their_microseconds_and_their_era() {
-        let at = |micros| time_literal(Instant::from_timestamp_micros(micros).unwrap());
+        let at = |micros| sql_timestamp_literal(Instant::from_timestamp_micros(micros).unwrap());
         assert_eq!(at(1_500_001), "'1970-01-01 00:00:01.500001+00'");
         assert_eq!(
             at(-62_167_219_200_000_000),

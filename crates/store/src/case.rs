@@ -5,41 +5,48 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::connect::Asking;
-use super::known::Known;
+use super::connect::QueryTransaction;
+use super::known::DiscoveredPaymentIds;
 use super::poll::data_warning;
 use super::postgres::PgStore;
-use super::reading::{Ahead, Given, Reading, Then};
+use super::reading::{
+    PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
+};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
 use payments::query::Query;
 use payments::time::Instant;
-use triage::case::{Case, NearbyOrder};
-use triage::verdict::report_evidence;
+use triage::case::{Case, NearbyCustomerOrder};
+use triage::verdict::evidence_from_reports_or_events;
 
-/// How many rows of one source are read. What has more is said to be cut.
-pub const MOST_CASE_ROWS: i64 = 500;
+/// The maximum number of rows that a support case reads from one evidence source. A source with more rows is reported
+/// as truncated.
+pub const MAX_CASE_ROWS_PER_SOURCE: i64 = 500;
 
-/// How many keys' evidence is read: an order with more has other troubles, and is said to be cut.
-const KEYS: usize = 25;
+/// The maximum number of idempotency keys whose provider look-ups are read. An order with more keys has other problems,
+/// and its support case is reported as truncated.
+const MAX_KEYS_PER_SUPPORT_CASE: usize = 25;
 
-/// How many look-ups of one key are read.
-const EVIDENCE: i64 = 20;
+/// The maximum number of stored provider look-ups that are read for one idempotency key.
+const MAX_LOOKUPS_PER_KEY: i64 = 20;
 
 impl PgStore {
     /// Returns the support case of a record: what the database and the stored evidence hold about
     /// its order. Returns `None` if there is nothing.
-    pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
-        let bound = self.bound().await?;
-        let work = async |reading: &mut Reading| {
-            let asking = &mut Asking {
+    pub async fn load_support_case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            let asking = &mut QueryTransaction {
                 bound: &bound,
                 reading,
             };
-            let mut case = read(asking, id, &self.known_of(id)).await?;
-            let warnings = data_warning::about_rows(&self.shared_state, asking).await;
+            let mut case =
+                read_support_case_with_lookups(asking, id, &self.discovered_payment_ids(id))
+                    .await?;
+            let warnings =
+                data_warning::data_warnings_between_polls(&self.shared_state, asking).await;
             case.cut.extend(
                 warnings
                     .iter()
@@ -47,16 +54,24 @@ impl PgStore {
             );
             Ok(case)
         };
-        let rows = bound.request(
+        let rows = bound.named_query_request(
             NamedQuery::Case,
-            &self.known_of(id).operation(id, MOST_CASE_ROWS),
+            &self
+                .discovered_payment_ids(id)
+                .key_and_order_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
         );
-        let ahead = Ahead::new(
-            rows.into_iter().chain([data_warning::request(&bound)]),
-            Then::Continue,
+        let ahead = PrefetchRequests::new(
+            rows.into_iter()
+                .chain([data_warning::server_status_request(&bound)]),
+            TransactionAfterPrefetch::Continue,
         );
         let mut case = self
-            .read_interactive_with(self.options.read_within, "reading the case", ahead, work)
+            .read_interactive_with_prefetch(
+                self.options.read_within,
+                "reading the case",
+                ahead,
+                work,
+            )
             .await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
@@ -68,27 +83,39 @@ impl PgStore {
         Ok(known.then(|| Box::new(case)))
     }
 
-    /// Returns the statuses of recent orders that follow payment and that the mapping does not list as paid.
-    pub async fn later_order_statuses(&self) -> Result<Vec<String>, StoreError> {
-        Ok(self.ask(NamedQuery::LaterStatuses, &[]).await?.0)
+    /// Returns the statuses of recent orders that come after payment, such as `shipped`, and that the table mapping
+    /// does not list as paid.
+    pub async fn unmapped_post_payment_statuses(&self) -> Result<Vec<String>, StoreError> {
+        Ok(self
+            .run_interactive_query(NamedQuery::LaterStatuses, &[])
+            .await?
+            .0)
     }
 
-    /// Fails when the rows that are read now may not be all: on a standby that is behind, under row security.
-    pub async fn sees_all_rows(&self) -> Result<(), StoreError> {
-        let bound = self.bound().await?;
-        let work = async |reading: &mut Reading| {
-            Ok(data_warning::about_rows(
+    /// Returns an error if a read might miss rows now, as on a lagging standby or under row security.
+    pub async fn ensure_all_rows_visible(&self) -> Result<(), StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            Ok(data_warning::data_warnings_between_polls(
                 &self.shared_state,
-                &mut Asking {
+                &mut QueryTransaction {
                     bound: &bound,
                     reading,
                 },
             )
             .await)
         };
-        let ahead = Ahead::new([data_warning::request(&bound)], Then::Commit);
+        let ahead = PrefetchRequests::new(
+            [data_warning::server_status_request(&bound)],
+            TransactionAfterPrefetch::Commit,
+        );
         let warnings = self
-            .read_interactive_with(self.options.read_within, "checking the server", ahead, work)
+            .read_interactive_with_prefetch(
+                self.options.read_within,
+                "checking the server",
+                ahead,
+                work,
+            )
             .await?;
         if warnings.is_empty() {
             Ok(())
@@ -99,25 +126,34 @@ impl PgStore {
         }
     }
 
-    /// Returns what loaded settlement reports say about a payment whose provider cannot be asked. `None`: nothing that
-    /// may be concluded from.
-    pub async fn look_up_in_reports(
+    /// Returns what the loaded settlement reports show about a payment whose provider cannot be queried. Returns `None`
+    /// if they allow no conclusion.
+    pub async fn look_up_in_settlement_reports(
         &self,
         query: &Query,
         provider: &ProviderName,
     ) -> Result<Option<Evidence>, StoreError> {
-        let Some(case) = self.case(&query.id).await? else {
+        let Some(case) = self.load_support_case(&query.id).await? else {
             return Ok(None);
         };
-        let evidence = |now| report_evidence(&case, query, provider, self.options.policy.mode, now);
+        let evidence = |now| {
+            evidence_from_reports_or_events(&case, query, provider, self.options.policy.mode, now)
+        };
         Ok(case.now.and_then(evidence))
     }
 }
 
-async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<Case, StoreError> {
-    let mut case = sorted(
+async fn read_support_case_with_lookups(
+    asking: &mut QueryTransaction<'_>,
+    id: &RecordId,
+    known: &DiscoveredPaymentIds,
+) -> Result<Case, StoreError> {
+    let mut case = support_case_from_rows(
         asking
-            .ask(NamedQuery::Case, &known.operation(id, MOST_CASE_ROWS))
+            .run_query(
+                NamedQuery::Case,
+                &known.key_and_order_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
+            )
             .await?,
     );
     (case.now, case.order_paid) = (
@@ -125,38 +161,53 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<C
         Some(asking.bound.profile.order_paid),
     );
     let keys: Vec<RecordId> = case
-        .keys()
+        .idempotency_keys()
         .into_iter()
         .filter(|key| key.scope == id.scope)
         .collect();
     case.not_asked.clone_from(&keys);
-    if keys.len() > KEYS {
+    if keys.len() > MAX_KEYS_PER_SUPPORT_CASE {
         case.cut.push(format!(
             "evidence was read for only {} of {} idempotency keys",
-            KEYS,
+            MAX_KEYS_PER_SUPPORT_CASE,
             keys.len()
         ));
     }
     let bound = asking.bound;
-    let stored = |key| bound.request(NamedQuery::Evidence, &Given::record(key, EVIDENCE));
-    let requests: Vec<_> = keys.iter().take(KEYS).filter_map(stored).collect();
-    asking.prefetch(requests, Then::Commit).await;
-    for key in keys.iter().take(KEYS) {
+    let stored = |key| {
+        bound.named_query_request(
+            NamedQuery::Evidence,
+            &SqlParameter::scope_key_and_limit(key, MAX_LOOKUPS_PER_KEY),
+        )
+    };
+    let requests: Vec<_> = keys
+        .iter()
+        .take(MAX_KEYS_PER_SUPPORT_CASE)
+        .filter_map(stored)
+        .collect();
+    asking
+        .prefetch(requests, TransactionAfterPrefetch::Commit)
+        .await;
+    for key in keys.iter().take(MAX_KEYS_PER_SUPPORT_CASE) {
         // Without schema `unstuck` nobody stored any: the provider was not asked.
         let evidence: Vec<Evidence> = asking
-            .any(NamedQuery::Evidence, &Given::record(key, EVIDENCE))
+            .run_optional_query(
+                NamedQuery::Evidence,
+                &SqlParameter::scope_key_and_limit(key, MAX_LOOKUPS_PER_KEY),
+            )
             .await?;
         for one in evidence.iter().rev() {
-            case.add_look_up(key, one);
+            case.add_provider_lookup_for_key(key, one);
         }
     }
     Ok(case)
 }
 
-/// A row of a source; without one, that the source is there.
-type SourceRow = (String, Option<Value>);
+/// The name of a support case's evidence source, and one of its rows. An entry without a row only says that the source
+/// is available.
+type EvidenceSourceRow = (String, Option<Value>);
 
-fn sorted(rows: Vec<SourceRow>) -> Case {
+fn support_case_from_rows(rows: Vec<EvidenceSourceRow>) -> Case {
     let mut sources: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for (source, data) in rows {
         let all = sources.entry(source).or_default();
@@ -165,16 +216,16 @@ fn sorted(rows: Vec<SourceRow>) -> Case {
     let mut case = Case::default();
     let mut cut = Vec::new();
     let mut take = |source: &str| sources.remove(source).map(|rows| (source.to_owned(), rows));
-    case.requests = whole(take("request"), &mut cut);
-    case.records = whole(take("record"), &mut cut);
-    case.payments = whole(take("payment"), &mut cut);
-    case.transitions = whole(take("transition"), &mut cut);
-    case.webhooks = whole(take("webhook"), &mut cut);
-    case.settlements = whole(take("settlement"), &mut cut);
-    let nearby = whole(take("nearby"), &mut cut).unwrap_or_default();
-    let not_judged = |payment| NearbyOrder {
+    case.requests = parse_evidence_source_rows(take("request"), &mut cut);
+    case.records = parse_evidence_source_rows(take("record"), &mut cut);
+    case.payments = parse_evidence_source_rows(take("payment"), &mut cut);
+    case.transitions = parse_evidence_source_rows(take("transition"), &mut cut);
+    case.webhooks = parse_evidence_source_rows(take("webhook"), &mut cut);
+    case.settlements = parse_evidence_source_rows(take("settlement"), &mut cut);
+    let nearby = parse_evidence_source_rows(take("nearby"), &mut cut).unwrap_or_default();
+    let not_judged = |payment| NearbyCustomerOrder {
         payment,
-        ..NearbyOrder::default()
+        ..NearbyCustomerOrder::default()
     };
     case.nearby = nearby.into_iter().map(not_judged).collect();
     case.cut = cut;
@@ -186,20 +237,20 @@ fn sorted(rows: Vec<SourceRow>) -> Case {
     case
 }
 
-/// The rows of one source. One that cannot be read is not left out in silence.
-fn whole<T: DeserializeOwned>(
+/// Parses the rows of one source. A row that cannot be parsed is reported in `cut`, so that it is not dropped silently.
+fn parse_evidence_source_rows<T: DeserializeOwned>(
     source: Option<(String, Vec<Value>)>,
     cut: &mut Vec<String>,
 ) -> Option<Vec<T>> {
     let (source, rows) = source?;
-    if rows.len() >= usize::try_from(MOST_CASE_ROWS).unwrap_or(usize::MAX) {
+    if rows.len() >= usize::try_from(MAX_CASE_ROWS_PER_SOURCE).unwrap_or(usize::MAX) {
         cut.push(format!(
-            "only the latest {MOST_CASE_ROWS} rows of {source} were read"
+            "only the latest {MAX_CASE_ROWS_PER_SOURCE} rows of {source} were read"
         ));
     }
     let mut read = Vec::with_capacity(rows.len());
     for mut row in rows {
-        forget_impossible_times(&mut row);
+        clear_invalid_timestamps(&mut row);
         match serde_json::from_value(row) {
             Ok(row) => read.push(row),
             Err(why) => cut.push(format!("a row of {source} cannot be read: {why}")),
@@ -208,8 +259,9 @@ fn whole<T: DeserializeOwned>(
     Some(read)
 }
 
-/// A database knows times that no calendar does, such as infinity: then the time is not known.
-fn forget_impossible_times(row: &mut Value) {
+/// Replaces timestamps that the database allows but no calendar has, such as infinity, with null, so that they count as
+/// not known.
+fn clear_invalid_timestamps(row: &mut Value) {
     let Some(fields) = row.as_object_mut() else {
         return;
     };
@@ -237,7 +289,7 @@ mod tests {
 
     #[test]
     fn a_source_without_rows_is_there_and_one_that_is_not_reported_is_not() {
-        let case = sorted(vec![
+        let case = support_case_from_rows(vec![
             ("payment".to_owned(), None),
             ("record".to_owned(), Some(json!({"key": "k"}))),
         ]);
@@ -248,7 +300,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_read_is_reported_and_an_impossible_time_is_not_known() {
-        let case = sorted(vec![
+        let case = support_case_from_rows(vec![
             (
                 "record".to_owned(),
                 Some(json!({"key": "k", "created_at": "infinity", "attempt": 2})),

@@ -2,23 +2,23 @@
 //! so pages read at different times are consistent.
 
 use super::postgres::PgStore;
-use super::reading::Given;
-use guard::chain::ChainRow;
+use super::reading::SqlParameter;
+use guard::chain::AuditChainRow;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::LogId;
 use payments::time::Instant;
 
-/// Rows of one page, at most: a page of long rows has fewer.
-const PAGE: i64 = 500;
+/// The maximum number of audit log rows in one page. A page of long rows has fewer.
+const AUDIT_LOG_PAGE_ROWS: i64 = 500;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ChainPage {
-    /// The rows, in the order of their numbers.
-    pub rows: Vec<ChainRow>,
-    /// The database's clock at the reading.
+pub struct AuditChainPage {
+    /// The audit log rows of this page, in the order of their ids.
+    pub rows: Vec<AuditChainRow>,
+    /// The database's time when the page was read.
     pub at: Instant,
-    /// Where the next page goes on; `None` when there was nothing more.
+    /// The id after which the next page starts, or `None` if there were no more rows.
     pub next: Option<LogId>,
 }
 
@@ -27,13 +27,18 @@ impl PgStore {
     ///
     /// # Errors
     /// No connection, no schema `unstuck`, or an answer that does not fit the contract.
-    pub async fn chain(&self, after: Option<LogId>) -> Result<ChainPage, StoreError> {
+    pub async fn read_audit_log_page(
+        &self,
+        after: Option<LogId>,
+    ) -> Result<AuditChainPage, StoreError> {
         let given = [
-            Given::Int(after.map_or(i64::MIN, |id| id.0)),
-            Given::Int(PAGE),
+            SqlParameter::Int(after.map_or(i64::MIN, |id| id.0)),
+            SqlParameter::Int(AUDIT_LOG_PAGE_ROWS),
         ];
-        let (rows, at) = self.ask::<ChainRow>(NamedQuery::Chain, &given).await?;
-        Ok(ChainPage {
+        let (rows, at) = self
+            .run_interactive_query::<AuditChainRow>(NamedQuery::Chain, &given)
+            .await?;
+        Ok(AuditChainPage {
             next: rows.last().map(|row| row.id),
             rows,
             at,

@@ -1,17 +1,18 @@
 //! Interprets the errors of Citus. Queries that it refuses to plan are turned off.
 
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Installed, Profile};
+use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use monitor::store_error::StoreError;
 
-pub(super) const CANNOT_RUN: &str = "Citus cannot run this query";
+pub(super) const UNSUPPORTED_QUERY_MESSAGE: &str = "Citus cannot run this query";
 
-pub(super) const LOGIN_REFUSED: &str = "a Citus worker refused this role's login. Ask an administrator to allow it in the worker's \
+pub(super) const WORKER_LOGIN_REFUSED_MESSAGE: &str = "a Citus worker refused this role's login. Ask an administrator to allow it in the worker's \
  pg_hba.conf, or to give the role a password and add that to pg_dist_authinfo (see \
  docs/databases.md)";
 
-/// How the refusals begin that Citus reports as internal errors. None of them repeats a value.
-const REFUSALS: &[&str] = &[
+/// The beginnings of the messages with which Citus refuses a query as an internal error. None of these messages repeats
+/// a value.
+const CITUS_PLANNER_ERROR_PREFIXES: &[&str] = &[
     "Distributed queries with outer joins",
     "could not create distributed plan",
     "cannot push down",
@@ -20,8 +21,8 @@ const REFUSALS: &[&str] = &[
     "unsupported clause type",
 ];
 
-/// What a worker says, in the coordinator's message, when it turns a login away.
-const LOGIN_FAILURES: &[&str] = &[
+/// Phrases in the coordinator's error message which show that a Citus worker refused a login.
+const LOGIN_FAILURE_PHRASES: &[&str] = &[
     "no password supplied",
     "authentication failed",
     "pg_hba.conf",
@@ -29,42 +30,47 @@ const LOGIN_FAILURES: &[&str] = &[
 ];
 
 /// Whether an error with SQLSTATE XX000 says that Citus has no plan for a query.
-pub(super) fn is_refusal(message: &str) -> bool {
-    REFUSALS.iter().any(|start| message.starts_with(start))
+pub(super) fn is_citus_planner_error(message: &str) -> bool {
+    CITUS_PLANNER_ERROR_PREFIXES
+        .iter()
+        .any(|start| message.starts_with(start))
 }
 
-/// Whether a failed connection to a worker was a refused login.
+/// Whether a connection to a Citus worker failed because the login was refused.
 pub(super) fn is_login_refused(message: &str) -> bool {
     message.starts_with("connection to the remote node")
-        && LOGIN_FAILURES.iter().any(|words| message.contains(words))
+        && LOGIN_FAILURE_PHRASES
+            .iter()
+            .any(|words| message.contains(words))
 }
 
-/// Turns off the rules and queries that Citus refuses to plan, with its reason.
-/// The signals and what people wrote stay NOT KNOWN: without them nothing is OK.
-pub(super) fn turn_off_refused(profile: &mut Profile) {
-    let may_be_off =
-        |query: NamedQuery| query != NamedQuery::Pulse && query.needs() == Installed::No;
+/// Turns off the rules and queries that Citus refuses to plan, with its reason. The queries for the health signals and
+/// for what people wrote stay NOT KNOWN instead, because nothing can be reported as OK without them.
+pub(super) fn disable_unsupported_queries(profile: &mut QueryProfile) {
+    let may_be_off = |query: NamedQuery| {
+        query != NamedQuery::Pulse && query.required_install_level() == SchemaInstallLevel::No
+    };
     for (_, statement) in profile
         .queries
         .iter_mut()
         .filter(|(query, _)| may_be_off(**query))
     {
-        if let Some(why) = statement.as_ref().err().and_then(refusal) {
+        if let Some(why) = statement.as_ref().err().and_then(unsupported_query_reason) {
             *statement = Err(StoreError::CannotAnswer { why });
         }
     }
     profile.rules.retain(|file| {
-        let why = file.unfit.as_ref().and_then(refusal);
+        let why = file.unfit.as_ref().and_then(unsupported_query_reason);
         why.map(|why| profile.rules_off.push((file.rule.clone(), why)))
             .is_none()
     });
 }
 
-fn refusal(error: &StoreError) -> Option<String> {
+fn unsupported_query_reason(error: &StoreError) -> Option<String> {
     let StoreError::Database { sqlstate, meaning } = error else {
         return None;
     };
-    (sqlstate == "0A000" || meaning.contains(CANNOT_RUN)).then(|| meaning.clone())
+    (sqlstate == "0A000" || meaning.contains(UNSUPPORTED_QUERY_MESSAGE)).then(|| meaning.clone())
 }
 
 #[cfg(test)]
@@ -85,7 +91,7 @@ mod tests {
 
     #[test]
     fn an_internal_error_is_no_refusal() {
-        assert!(is_refusal("could not create distributed plan"));
-        assert!(!is_refusal("cache lookup failed for type 0"));
+        assert!(is_citus_planner_error("could not create distributed plan"));
+        assert!(!is_citus_planner_error("cache lookup failed for type 0"));
     }
 }

@@ -2,7 +2,7 @@
 //! privileges.
 //!
 //! A quick inspection is enough for the first poll, and the full one follows in the background. The
-//! result is a [`Bound`], which polls and actions share until the next connection.
+//! result is a [`DatabaseInspection`], which polls and actions share until the next connection.
 
 mod rights;
 
@@ -10,27 +10,32 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::options::StoreOptions;
-use super::reading::{self, Ahead, Given, Reading, Then, only};
+use super::reading::{
+    self, PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
+    expect_single_row,
+};
 use super::rows::Field;
 use super::version::{self, SchemaVersion};
 use super::{citus, operator_role};
 use crate::rows;
 use guard::action::Request;
-use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
+use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
 use mapping::calls;
-use mapping::install::Generated;
+use mapping::install::GeneratedInstallSql;
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Installed, NOT_INSTALLED, Profile, UPGRADE};
+use mapping::profile::{
+    NOT_INSTALLED_MESSAGE, QueryProfile, SchemaInstallLevel, UPGRADE_NEEDED_MESSAGE,
+};
 use mapping::readiness;
 use mapping::statement::Checked;
-use mapping::{Schema, WriteSupport};
+use mapping::{DatabaseTopology, Schema};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::Environment;
 
 /// How complete an inspection of the database was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Standing {
+pub(super) enum InspectionStatus {
     /// Every query can run, or is turned off.
     Whole,
     /// A column or a privilege is missing, which somebody may fix later.
@@ -42,65 +47,68 @@ pub(super) enum Standing {
 }
 
 /// The queries that can run on one database, and the reasons why the others cannot.
-pub(super) struct Bound {
-    pub(super) profile: Profile,
-    pub(super) facts: ServerFacts,
+pub(super) struct DatabaseInspection {
+    pub(super) profile: QueryProfile,
+    pub(super) facts: DatabaseServerInfo,
     pub(super) schema: Schema,
-    pub(super) standing: Standing,
+    pub(super) standing: InspectionStatus,
     pub(super) version: SchemaVersion,
-    server: Server,
+    server: PostgresServerInfo,
 }
 
-/// A transaction that runs the queries of one profile.
-pub(super) struct Asking<'a> {
-    pub(super) bound: &'a Bound,
-    pub(super) reading: &'a mut Reading,
+/// A read-only transaction that runs the named queries of one inspected database.
+pub(super) struct QueryTransaction<'a> {
+    pub(super) bound: &'a DatabaseInspection,
+    pub(super) reading: &'a mut ReadOnlyConnection,
 }
 
-impl Asking<'_> {
-    /// Sends these requests in one round trip. Each is still asked for where its result is needed.
+impl QueryTransaction<'_> {
+    /// Sends these queries in one round trip. The caller still fetches each result where it is needed.
     pub(super) async fn prefetch(
         &mut self,
-        requests: impl IntoIterator<Item = reading::Request>,
-        then: Then,
+        requests: impl IntoIterator<Item = reading::StatementRequest>,
+        then: TransactionAfterPrefetch,
     ) {
-        self.reading.prefetch(Ahead::new(requests, then)).await;
+        self.reading
+            .prefetch(PrefetchRequests::new(requests, then))
+            .await;
     }
 
-    pub(super) async fn ask<T: Field>(
+    pub(super) async fn run_query<T: Field>(
         &mut self,
         query: NamedQuery,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
         self.reading
-            .ask(self.bound.profile.query(query)?, given)
+            .run_query(self.bound.profile.query_statement(query)?, given)
             .await
     }
 
     /// Runs a query. One that is turned off returns no rows, and any other failure is an error.
-    pub(super) async fn any<T: Field>(
+    pub(super) async fn run_optional_query<T: Field>(
         &mut self,
         query: NamedQuery,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
-        match self.ask(query, given).await {
+        match self.run_query(query, given).await {
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             other => other,
         }
     }
 
     /// Runs the query of one panel. A failure is returned as that panel's result.
-    pub(super) async fn panel<T: Field>(
+    pub(super) async fn run_panel_query<T: Field>(
         &mut self,
         query: NamedQuery,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Answer<Vec<T>> {
-        let rows = self.ask(query, given).await;
-        self.answer(rows)
+        let rows = self.run_query(query, given).await;
+        self.query_result_to_panel_value(rows)
     }
 
-    /// Known, off where the schema has no answer, or not known.
-    pub(super) fn answer<T>(&self, asked: Result<T, StoreError>) -> Answer<T> {
+    /// Converts a query result to an `Answer`: known on success, turned off if the schema cannot answer the query, and
+    /// otherwise not known.
+    pub(super) fn query_result_to_panel_value<T>(&self, asked: Result<T, StoreError>) -> Answer<T> {
         match asked {
             Ok(value) => Answer::known(value, self.reading.now),
             Err(StoreError::CannotAnswer { why }) => Answer::off(why),
@@ -109,24 +117,24 @@ impl Asking<'_> {
     }
 }
 
-const SERVER: &str = "SELECT pg_catalog.current_setting('server_version') AS version, \
+const SERVER_INFO_SQL: &str = "SELECT pg_catalog.current_setting('server_version') AS version, \
     pg_catalog.current_database()::text AS database, session_user::text AS role, \
     pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.current_setting('default_transaction_isolation') = 'read committed' \
         AND pg_catalog.current_setting('default_transaction_read_only') = 'off' AS has_usual_transactions, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus";
 
-/// The function that says which mapping schema `unstuck` was installed for.
-const MAPPING: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
+/// Reads the source of the function that records the mapping for which schema `unstuck` was installed.
+const INSTALLED_MAPPING_SQL: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
     JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND f.proname = 'service_target'";
 
-/// Our functions that this login may not call.
-const DENIED: &str = "SELECT f.proname::text FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
+/// Lists the functions of schema `unstuck` that this login may not call.
+const DENIED_FUNCTIONS_SQL: &str = "SELECT f.proname::text FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND NOT pg_catalog.has_function_privilege(f.oid, 'EXECUTE')";
 
-/// What the server says about itself.
-struct Server {
+/// The PostgreSQL server's version and settings, and the database and role of this session.
+struct PostgresServerInfo {
     version: String,
     database: String,
     role: String,
@@ -135,34 +143,38 @@ struct Server {
     citus: bool,
 }
 
-rows! { Server { version, database, role, standby, has_usual_transactions, citus } }
+rows! { PostgresServerInfo { version, database, role, standby, has_usual_transactions, citus } }
 
-/// Returns the requests with which every inspection begins.
-pub(super) fn first_requests() -> Ahead {
-    Ahead::new(
-        [reading::Request::own(SERVER, &[]), version::first_request()],
-        Then::Continue,
+/// Returns the queries with which every inspection of the database begins.
+pub(super) fn initial_inspection_queries() -> PrefetchRequests {
+    PrefetchRequests::new(
+        [
+            reading::StatementRequest::catalogue_query(SERVER_INFO_SQL, &[]),
+            version::installation_markers_request(),
+        ],
+        TransactionAfterPrefetch::Continue,
     )
 }
 
-/// Learns what the first poll needs, and nothing else.
-pub(super) async fn glance(
+/// Runs a quick inspection that reads only what the first poll needs.
+pub(super) async fn inspect_database_quickly(
     options: &StoreOptions,
-    reading: &mut Reading,
-) -> Result<Bound, StoreError> {
-    let server: Server = only(reading.own(SERVER, &[]).await?)?;
-    let (version, installed) = version::read(reading).await?;
+    reading: &mut ReadOnlyConnection,
+) -> Result<DatabaseInspection, StoreError> {
+    let server: PostgresServerInfo =
+        expect_single_row(reading.query_catalogue(SERVER_INFO_SQL, &[]).await?)?;
+    let (version, installed) = version::read_schema_version(reading).await?;
     let writes = if server.citus {
-        WriteSupport::Distributed
+        DatabaseTopology::Distributed
     } else {
-        WriteSupport::OneServer
+        DatabaseTopology::OneServer
     };
-    let schema = mapping::resolve(options.mapping.as_deref(), writes, reading).await?;
-    let mut profile = Profile::of(&schema, installed);
-    profile.turn_off_unconfigured(&options.policy.rules);
-    mapping::own_rules::apply(&options.rules, &mut profile, reading).await;
+    let schema = mapping::resolve_schema(options.mapping.as_deref(), writes, reading).await?;
+    let mut profile = QueryProfile::for_schema(&schema, installed);
+    profile.disable_unconfigured_rules(&options.policy.rules);
+    mapping::own_rules::apply_rule_settings(&options.rules, &mut profile, reading).await;
     let not_yet = "The tables have not been inspected yet.";
-    let facts = ServerFacts {
+    let facts = DatabaseServerInfo {
         profile: profile.name.clone(),
         server: format!(
             "PostgreSQL {}",
@@ -170,7 +182,7 @@ pub(super) async fn glance(
         ),
         database: server.database.clone(),
         role: server.role.clone(),
-        operator_role: operator_role::USUAL.to_owned(),
+        operator_role: operator_role::DEFAULT_OPERATOR_ROLE.to_owned(),
         environment: None,
         excess_rights: Answer::not_known(not_yet),
         off: Vec::new(),
@@ -179,45 +191,50 @@ pub(super) async fn glance(
         closed: BTreeMap::new(),
         unmapped_key_stores: Vec::new(),
     };
-    Ok(Bound {
+    Ok(DatabaseInspection {
         profile,
         facts,
         schema,
-        standing: Standing::Glanced,
+        standing: InspectionStatus::Glanced,
         version,
         server,
     })
 }
 
 /// Checks every query against the tables, and finds out whether changes are allowed.
-pub(super) async fn inspect(
+pub(super) async fn inspect_database_fully(
     options: &StoreOptions,
-    reading: &mut Reading,
-) -> Result<Bound, StoreError> {
-    let mut bound = glance(options, reading).await?;
-    bound.plan(options, reading).await;
-    bound.list_off();
-    let unsafe_to_write = match readiness::blocking_problem(&bound.schema, reading).await {
-        Ok(problem) => problem.map(|problem| problem.sentences()),
-        Err(why) => Some(format!(
-            "The mapping could not be checked against the rows: {why}."
-        )),
-    };
-    reading.prefetch(bound.requests_about_rights()).await;
-    let denied: Vec<String> = reading.own(DENIED, &[]).await?;
-    if let Some(name) = reading.own(operator_role::QUERY, &[]).await?.pop() {
+    reading: &mut ReadOnlyConnection,
+) -> Result<DatabaseInspection, StoreError> {
+    let mut bound = inspect_database_quickly(options, reading).await?;
+    bound.explain_queries_and_rules(options, reading).await;
+    bound.record_disabled_features();
+    let unsafe_to_write =
+        match readiness::find_problem_blocking_resumes(&bound.schema, reading).await {
+            Ok(problem) => problem.map(|problem| problem.message_with_fix()),
+            Err(why) => Some(format!(
+                "The mapping could not be checked against the rows: {why}."
+            )),
+        };
+    reading.prefetch(bound.permission_check_queries()).await;
+    let denied: Vec<String> = reading.query_catalogue(DENIED_FUNCTIONS_SQL, &[]).await?;
+    if let Some(name) = reading
+        .query_catalogue(operator_role::OPERATOR_ROLE_SQL, &[])
+        .await?
+        .pop()
+    {
         bound.facts.operator_role = name;
     }
-    bound.facts.unmapped_key_stores = Box::pin(bound.unmapped_key_stores(reading)).await;
-    let mut asking = Asking {
+    bound.facts.unmapped_key_stores = Box::pin(bound.unmapped_idempotency_tables(reading)).await;
+    let mut asking = QueryTransaction {
         bound: &bound,
         reading,
     };
     let environment = asking
-        .ask(NamedQuery::Environment, &[])
+        .run_query(NamedQuery::Environment, &[])
         .await
         .map(|mut named| named.pop());
-    bound.facts.excess_rights = rights::read(&mut asking).await;
+    bound.facts.excess_rights = rights::read_extra_privileges(&mut asking).await;
     bound.facts.environment = environment.clone().ok().flatten();
     let no_right = format!(
         "Database user {} is not an operator. Ask an administrator for the role {}.",
@@ -226,7 +243,7 @@ pub(super) async fn inspect(
     let why_not = |name: &str| {
         let is_denied = denied.iter().any(|denied| denied == name);
         bound
-            .call(name)
+            .guarded_function_statement(name)
             .err()
             .or(is_denied.then(|| no_right.clone()))
     };
@@ -234,8 +251,8 @@ pub(super) async fn inspect(
         .iter()
         .filter_map(|asked| {
             let writes_rows = matches!(asked, Request::Resume | Request::Hold);
-            let why =
-                why_not(asked.function()?).or(unsafe_to_write.clone().filter(|_| writes_rows));
+            let why = why_not(asked.database_function()?)
+                .or(unsafe_to_write.clone().filter(|_| writes_rows));
             Some((*asked, why?))
         })
         .collect();
@@ -244,7 +261,9 @@ pub(super) async fn inspect(
     let read_only = if is_hidden {
         Some(no_right.clone())
     } else {
-        let may_change = bound.may_change(options, environment, reading).await;
+        let may_change = bound
+            .check_changes_allowed(options, environment, reading)
+            .await;
         may_change.err().or(why_not("do_intent"))
     };
     bound.facts.closed = closed;
@@ -252,32 +271,41 @@ pub(super) async fn inspect(
     Ok(bound)
 }
 
-impl Bound {
-    /// Returns the request for a query, or `None` if the query cannot run here.
-    pub(super) fn request(&self, query: NamedQuery, given: &[Given]) -> Option<reading::Request> {
-        let checked = self.profile.query(query).ok()?;
-        Some(reading::Request::rows(checked, given))
+impl DatabaseInspection {
+    /// Returns the request that runs a named query, or `None` if the query cannot run on this database.
+    pub(super) fn named_query_request(
+        &self,
+        query: NamedQuery,
+        given: &[SqlParameter],
+    ) -> Option<reading::StatementRequest> {
+        let checked = self.profile.query_statement(query).ok()?;
+        Some(reading::StatementRequest::fetch_rows(checked, given))
     }
 
-    /// Returns the requests that decide whether changes are allowed.
-    fn requests_about_rights(&self) -> Ahead {
+    /// Returns the queries that decide whether this login may make changes.
+    fn permission_check_queries(&self) -> PrefetchRequests {
         let mut requests = vec![
-            reading::Request::own(DENIED, &[]),
-            reading::Request::own(operator_role::QUERY, &[]),
+            reading::StatementRequest::catalogue_query(DENIED_FUNCTIONS_SQL, &[]),
+            reading::StatementRequest::catalogue_query(operator_role::OPERATOR_ROLE_SQL, &[]),
         ];
-        requests.extend(self.key_stores_request());
-        requests.extend(self.request(NamedQuery::Environment, &[]));
-        requests.extend(self.request(NamedQuery::Rights, &[]));
+        requests.extend(self.idempotency_table_search_query());
+        requests.extend(self.named_query_request(NamedQuery::Environment, &[]));
+        requests.extend(self.named_query_request(NamedQuery::Rights, &[]));
         if self.version == SchemaVersion::Current {
-            requests.push(reading::Request::own(MAPPING, &[]));
-            let calls = calls::CALLS.iter().filter_map(|name| self.call(name).ok());
-            requests.extend(calls.map(|call| reading::Request::validity(&call)));
+            requests.push(reading::StatementRequest::catalogue_query(
+                INSTALLED_MAPPING_SQL,
+                &[],
+            ));
+            let calls = calls::GUARDED_FUNCTIONS
+                .iter()
+                .filter_map(|name| self.guarded_function_statement(name).ok());
+            requests.extend(calls.map(|call| reading::StatementRequest::validate_only(&call)));
         }
-        Ahead::new(requests, Then::Commit)
+        PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit)
     }
 
     /// Whether a transaction is READ COMMITTED and may write, unless it asks for something else.
-    pub(super) fn has_usual_transactions(&self) -> bool {
+    pub(super) fn has_default_transaction_mode(&self) -> bool {
         self.server.has_usual_transactions
     }
 
@@ -286,22 +314,22 @@ impl Bound {
     }
 
     /// The statement that calls a guarded function, or why it is not called on these tables.
-    pub(super) fn call(&self, name: &str) -> Result<Checked, String> {
-        match self.profile.query(NamedQuery::Reports) {
+    pub(super) fn guarded_function_statement(&self, name: &str) -> Result<Checked, String> {
+        match self.profile.query_statement(NamedQuery::Reports) {
             Err(StoreError::CannotAnswer { why }) if name == "do_settle" => Err(format!(
                 "Settlement reports cannot be used: {}.",
                 why.trim_end_matches('.')
             )),
-            Ok(_) | Err(_) => calls::call(name),
+            Ok(_) | Err(_) => calls::guarded_function_statement(name),
         }
     }
 
-    /// Lists the features besides queries that are turned off.
-    fn list_off(&mut self) {
+    /// Records the features, other than queries, that are turned off on this database.
+    fn record_disabled_features(&mut self) {
         let off = |name: &str, why: &str| DisabledQuery {
             query: name.to_owned(),
             why: why.to_owned(),
-            lack: DisabledReason::Off,
+            lack: QueryDisabledReason::Off,
         };
         let remote = self.schema.remote_tables();
         if !remote.is_empty() {
@@ -315,7 +343,7 @@ impl Bound {
         }
         self.facts.off.extend(
             self.schema
-                .steps_off()
+                .disabled_direct_write_actions()
                 .iter()
                 .map(|(name, why)| off(name, why)),
         );
@@ -328,35 +356,39 @@ impl Bound {
     }
 
     /// Lets the server plan every query and rule. An error in one file affects only its own panel.
-    async fn plan(&mut self, options: &StoreOptions, reading: &mut Reading) {
+    async fn explain_queries_and_rules(
+        &mut self,
+        options: &StoreOptions,
+        reading: &mut ReadOnlyConnection,
+    ) {
         // Citus refuses some rules with NULL for their parameters, and runs them with values.
         let given = if self.server.citus {
-            let now = Given::At(reading.now);
-            vec![now.clone(), now, Given::json(&options.policy.rules)]
+            let now = SqlParameter::At(reading.now);
+            vec![now.clone(), now, SqlParameter::json(&options.policy.rules)]
         } else {
             Vec::new()
         };
         let queries = self.profile.queries.values().flatten();
-        let queries = queries.map(|checked| reading::Request::plan(checked, &[]));
+        let queries = queries.map(|checked| reading::StatementRequest::plan_only(checked, &[]));
         let rules = self
             .profile
             .rules
             .iter()
             .filter(|file| file.unfit.is_none());
-        let rules = rules.map(|file| reading::Request::plan(&file.checked, &given));
-        let ahead = Ahead::new(queries.chain(rules), Then::Continue);
+        let rules = rules.map(|file| reading::StatementRequest::plan_only(&file.checked, &given));
+        let ahead = PrefetchRequests::new(queries.chain(rules), TransactionAfterPrefetch::Continue);
         reading.prefetch(ahead).await;
         let sql = Arc::make_mut(&mut self.facts.sql);
         let is_older = matches!(self.version, SchemaVersion::Older(_));
         for (query, statement) in &mut self.profile.queries {
             if let Ok(checked) = statement {
-                match reading.plan(checked).await {
+                match reading.explain_query(checked).await {
                     Ok(_) => drop(sql.insert(checked.file().to_owned(), checked.shared_sql())),
                     Err(StoreError::Database { .. } | StoreError::Contract { .. })
-                        if is_older && query.needs() > Installed::No =>
+                        if is_older && query.required_install_level() > SchemaInstallLevel::No =>
                     {
                         *statement = Err(StoreError::CannotAnswer {
-                            why: UPGRADE.to_owned(),
+                            why: UPGRADE_NEEDED_MESSAGE.to_owned(),
                         });
                     }
                     Err(why) => *statement = Err(why),
@@ -369,10 +401,13 @@ impl Bound {
             }
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
             sql.insert(name, file.checked.shared_sql());
-            file.unfit = reading.plan_with(&file.checked, &given).await.err();
+            file.unfit = reading
+                .explain_with_parameters(&file.checked, &given)
+                .await
+                .err();
         }
         if self.server.citus {
-            citus::turn_off_refused(&mut self.profile);
+            citus::disable_unsupported_queries(&mut self.profile);
         }
         let named_queries = self
             .profile
@@ -387,20 +422,22 @@ impl Bound {
         let troubles = named_queries
             .chain(rules)
             .filter_map(|(name, why)| Some((name.to_owned(), why?)));
-        self.standing = Standing::Whole;
+        self.standing = InspectionStatus::Whole;
         for (query, why) in troubles {
             self.standing = self.standing.max(match why {
-                StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => Standing::CutShort,
+                StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => {
+                    InspectionStatus::CutShort
+                }
                 StoreError::Contract { .. }
                 | StoreError::WrongRule { .. }
                 | StoreError::Database { .. }
-                | StoreError::Denied { .. } => Standing::Unfit,
-                StoreError::CannotAnswer { .. } => Standing::Whole,
+                | StoreError::Denied { .. } => InspectionStatus::Unfit,
+                StoreError::CannotAnswer { .. } => InspectionStatus::Whole,
             });
             let lack = if matches!(why, StoreError::CannotAnswer { .. }) {
-                DisabledReason::Off
+                QueryDisabledReason::Off
             } else {
-                DisabledReason::Failed
+                QueryDisabledReason::Failed
             };
             self.facts.off.push(DisabledQuery {
                 query,
@@ -410,17 +447,17 @@ impl Bound {
         }
     }
 
-    /// Says why nothing can be changed here.
-    async fn may_change(
+    /// Checks that changes are allowed in this database. The error says why they are not.
+    async fn check_changes_allowed(
         &self,
         options: &StoreOptions,
         environment: Result<Option<Environment>, StoreError>,
-        reading: &mut Reading,
+        reading: &mut ReadOnlyConnection,
     ) -> Result<(), String> {
         if self.version == SchemaVersion::Missing {
-            return Err(NOT_INSTALLED.to_owned());
+            return Err(NOT_INSTALLED_MESSAGE.to_owned());
         }
-        if let Some(why) = self.version.mismatch() {
+        if let Some(why) = self.version.version_mismatch_message() {
             return Err(why);
         }
         if self.server.standby {
@@ -431,33 +468,36 @@ impl Bound {
             "No environment name is stored in this database. Set one with unstuck install",
         )?;
         if let Some(ours) = options.environment.as_ref().filter(|ours| **ours != theirs) {
-            let [theirs, ours] =
-                [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));
+            let [theirs, ours] = [&theirs, ours]
+                .map(|place| format!("{} ({})", place.name, place.kind.banner_label()));
             return Err(format!(
                 "The database's environment is {theirs}, but the configuration says {ours}."
             ));
         }
         let made: Vec<String> = reading
-            .own(MAPPING, &[])
+            .query_catalogue(INSTALLED_MAPPING_SQL, &[])
             .await
             .map_err(|why| why.to_string())?;
-        let generated = Generated::new(&self.schema);
-        if !made.iter().any(|text| text.contains(generated.mark())) {
+        let generated = GeneratedInstallSql::new(&self.schema);
+        if !made
+            .iter()
+            .any(|text| text.contains(generated.functions_hash()))
+        {
             return Err(
                 "Schema unstuck was installed for a different mapping of these tables. Run \
              unstuck install --apply"
                     .to_owned(),
             );
         }
-        for name in calls::CALLS {
-            if let Ok(checked) = self.call(name) {
+        for name in calls::GUARDED_FUNCTIONS {
+            if let Ok(checked) = self.guarded_function_statement(name) {
                 reading
-                    .validate(&checked)
+                    .validate_statement(&checked)
                     .await
                     .map_err(|why| why.to_string())?;
             }
         }
-        rights::too_many(
+        rights::extra_privileges_refusal(
             &theirs,
             &self.facts.excess_rights,
             &self.facts.operator_role,

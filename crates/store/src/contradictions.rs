@@ -2,51 +2,54 @@
 
 use serde_json::json;
 
-use crate::act::call::{CallOutcome, call};
-use crate::act::ready;
+use crate::act::call::{GuardedCallOutcome, call_guarded_function};
+use crate::act::open_write_session;
 use crate::postgres::PgStore;
 use crate::rows;
-use guard::saved_plan::SavedStep;
+use guard::saved_plan::SavedPlanStep;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::{Key, PlanHash, Scope};
 
 /// A change that the database reported as done, and whose rows then showed something else.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Contradiction {
+pub struct ContradictedChange {
     pub scope: Scope,
     pub key: Key,
     pub plan_hash: PlanHash,
     pub detail: String,
     /// The name of the change, such as `adopt`.
     pub step: String,
-    /// The rule that the change violated, if that is how it was noticed.
+    /// The rule that the change violated, if a rule check revealed the contradiction.
     pub rule: Option<String>,
-    /// The hash of the functions that were installed then.
+    /// The hash of the functions that were installed when the change was made.
     pub mapping: Option<String>,
 }
 
-rows! { Contradiction { scope, key, plan_hash, detail, step, rule, mapping } }
+rows! { ContradictedChange { scope, key, plan_hash, detail, step, rule, mapping } }
 
 impl PgStore {
-    /// Returns the contradictions of the last 30 days, newest first.
-    pub async fn contradictions(&self) -> Result<Vec<Contradiction>, StoreError> {
-        Ok(self.ask(NamedQuery::Contradictions, &[]).await?.0)
+    /// Returns the changes of the last 30 days whose result contradicted their plan, newest first.
+    pub async fn recent_contradicted_changes(&self) -> Result<Vec<ContradictedChange>, StoreError> {
+        Ok(self
+            .run_interactive_query(NamedQuery::Contradictions, &[])
+            .await?
+            .0)
     }
 
-    /// Writes to the audit log that the result of a step contradicted it.
-    pub async fn log_contradiction(
+    /// Writes to the audit log that the result of a planned change contradicted the plan.
+    pub async fn log_contradicted_change(
         &self,
-        step: &SavedStep,
+        step: &SavedPlanStep,
         why: &str,
         rule: Option<&str>,
     ) -> Result<(), StoreError> {
-        let mut line = ready(self).await?;
+        let mut line = open_write_session(self).await?;
         let report = json!({ "scope": step.id.scope, "key": step.id.key, "plan_hash": step.hash, "why": why, "rule": rule });
-        let answer = call(self, &mut line, "do_contradiction", report).await;
+        let answer = call_guarded_function(self, &mut line, "do_contradiction", report).await;
         line.close().await;
         let answer = answer?;
-        if answer.word == CallOutcome::Done {
+        if answer.word == GuardedCallOutcome::Done {
             return Ok(());
         }
         Err(StoreError::CannotAnswer {

@@ -10,12 +10,16 @@ use super::citus;
 use monitor::store_error::StoreError;
 
 /// Converts an sqlx error. `what` names the operation, such as `get_stuck` or `connecting`.
-pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
+pub(super) fn convert_sqlx_error(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database returned an error");
     if let Some(reported) = error.as_database_error() {
-        if is_about_another_server(error) {
+        if is_shard_connection_error(error) {
             let meaning = if citus::is_login_refused(reported.message()) {
-                format!("{what}: {}: {}", citus::LOGIN_REFUSED, reported.message())
+                format!(
+                    "{what}: {}: {}",
+                    citus::WORKER_LOGIN_REFUSED_MESSAGE,
+                    reported.message()
+                )
             } else {
                 format!(
                     "{what}: a server that holds part of the tables is unreachable: {}",
@@ -27,7 +31,7 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
                 meaning,
             };
         }
-        return database(reported, what);
+        return convert_server_error(reported, what);
     }
     let how = if let sqlx::Error::Io(why) = error {
         format!(" ({})", why.kind())
@@ -40,7 +44,7 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
 }
 
 /// Converts an error that the server reported.
-fn database(reported: &dyn DatabaseError, what: &str) -> StoreError {
+fn convert_server_error(reported: &dyn DatabaseError, what: &str) -> StoreError {
     let code = reported.code().unwrap_or_default();
     let timed_out = |why: &str| StoreError::TimedOut {
         what: format!("{what}: {why}"),
@@ -73,9 +77,13 @@ fn database(reported: &dyn DatabaseError, what: &str) -> StoreError {
                 ),
             }
         }
-        "XX000" if citus::is_refusal(reported.message()) => StoreError::Database {
+        "XX000" if citus::is_citus_planner_error(reported.message()) => StoreError::Database {
             sqlstate: code.to_string(),
-            meaning: format!("{what}: {}: {}", citus::CANNOT_RUN, reported.message()),
+            meaning: format!(
+                "{what}: {}: {}",
+                citus::UNSUPPORTED_QUERY_MESSAGE,
+                reported.message()
+            ),
         },
         other => {
             // Messages of these classes name objects and settings. Others may quote a customer's
@@ -87,14 +95,14 @@ fn database(reported: &dyn DatabaseError, what: &str) -> StoreError {
             let words = words.map(|words| format!(": {words}")).unwrap_or_default();
             StoreError::Database {
                 sqlstate: other.to_owned(),
-                meaning: format!("{what}: {}{words}", class(other)),
+                meaning: format!("{what}: {}{words}", describe_sqlstate_class(other)),
             }
         }
     }
 }
 
 /// Appends the statement that grants `role` the missing privilege.
-pub(super) fn with_grant(error: StoreError, role: &str, operator_role: &str) -> StoreError {
+pub(super) fn add_grant_advice(error: StoreError, role: &str, operator_role: &str) -> StoreError {
     let StoreError::Denied { what } = error else {
         return error;
     };
@@ -106,18 +114,18 @@ pub(super) fn with_grant(error: StoreError, role: &str, operator_role: &str) -> 
         // No query needs a right on a system catalogue, and some of them hold password hashes.
         Some((_, name)) if name.starts_with("pg_") => return StoreError::Denied { what },
         Some(("function", _) | ("schema", "unstuck")) => operator_role.to_owned(),
-        Some(("schema", name)) => format!("USAGE ON SCHEMA {}", quoted(name)),
-        Some((_, name)) => ["SELECT ON ", &quoted(name)].concat(),
+        Some(("schema", name)) => format!("USAGE ON SCHEMA {}", quote_identifier(name)),
+        Some((_, name)) => ["SELECT ON ", &quote_identifier(name)].concat(),
     };
     StoreError::Denied {
         what: format!(
             "{what}. Ask an administrator to run: GRANT {right} TO {}",
-            quoted(role)
+            quote_identifier(role)
         ),
     }
 }
 
-fn quoted(name: &str) -> String {
+fn quote_identifier(name: &str) -> String {
     let plain = name
         .chars()
         .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
@@ -128,7 +136,7 @@ fn quoted(name: &str) -> String {
     }
 }
 
-fn class(code: &str) -> &'static str {
+fn describe_sqlstate_class(code: &str) -> &'static str {
     match code.get(..2).unwrap_or("") {
         "0A" => "this server does not support the statement",
         "22" => "a value could not be converted",
@@ -144,19 +152,19 @@ fn class(code: &str) -> &'static str {
     }
 }
 
-/// Whether the connection cannot be used again after this.
-pub(super) fn is_lost(error: &sqlx::Error) -> bool {
+/// Whether the connection is unusable after this error.
+pub(super) fn is_connection_lost(error: &sqlx::Error) -> bool {
     sqlstate(error)
         .is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
 }
 
 /// Whether the server lost its own connection to a shard. An error that ends our connection is
 /// FATAL, or a pooler's 08P01.
-pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
+pub(super) fn is_shard_connection_error(error: &sqlx::Error) -> bool {
     let reported = error
         .as_database_error()
         .and_then(|reported| reported.try_downcast_ref::<PgDatabaseError>());
-    is_lost(error)
+    is_connection_lost(error)
         && reported.is_some_and(|reported| {
             reported.severity() == PgSeverity::Error && reported.code() != "08P01"
         })
@@ -164,7 +172,7 @@ pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
 
 /// Whether tables, columns or types changed after the statement was prepared. A missing privilege
 /// does not count, nor does a statement name that another client already uses.
-pub(super) fn does_not_fit(error: &sqlx::Error) -> bool {
+pub(super) fn is_schema_mismatch(error: &sqlx::Error) -> bool {
     match sqlstate(error).as_deref() {
         Some("42501" | "42P05") | None => false,
         // A plan kept on the connection whose columns changed.
@@ -185,10 +193,10 @@ mod tests {
     #[test]
     fn a_lost_connection_is_unreachable_and_lost() {
         let error = sqlx::Error::Io(std::io::Error::other("secret host name"));
-        assert!(is_lost(&error));
+        assert!(is_connection_lost(&error));
         let why = "the connection was lost (other error)".to_owned();
         assert_eq!(
-            meaning(&error, "get_stuck"),
+            convert_sqlx_error(&error, "get_stuck"),
             StoreError::Unreachable { why }
         );
     }
@@ -196,7 +204,7 @@ mod tests {
     #[test]
     fn a_missing_right_comes_with_its_grant() {
         let received = |what: &str| {
-            with_grant(
+            add_grant_advice(
                 StoreError::Denied {
                     what: what.to_owned(),
                 },

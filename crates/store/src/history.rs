@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use guard::log::LogEntry;
-use guard::saved_plan::SavedStep;
-use monitor::backlog::MOST_ROWS;
+use guard::saved_plan::SavedPlanStep;
+use monitor::backlog::MAX_BACKLOG_ROWS;
 use monitor::snapshot::ChangeEvent;
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash};
@@ -15,38 +15,48 @@ use payments::time::Instant;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::Given;
+use super::reading::SqlParameter;
 use crate::rows;
 use mapping::named_query::NamedQuery;
 
-/// The number of actions that one report can cover.
-pub const MOST_ACTIONS: usize = 100_000;
+/// The maximum number of operator actions that one report can cover.
+pub const MAX_ACTIONS_PER_REPORT: usize = 100_000;
 
-/// The number of changes that are read for a report, newest first.
-const MOST_CHANGES: i64 = 10_000;
+/// The maximum number of deploys and other service changes that are read for a report, newest first.
+const MAX_SERVICE_CHANGE_EVENTS: i64 = 10_000;
 
-struct Intent {
+struct AuditLogIntentRow {
     id: LogId,
     plan_hash: PlanHash,
     is_done: bool,
 }
 
-rows! { Intent { id, plan_hash, is_done } }
+rows! { AuditLogIntentRow { id, plan_hash, is_done } }
 
 impl PgStore {
     /// Returns the hashes of those steps that were carried out.
     ///
     /// An intent that an interrupted run left without an outcome is closed first, so that its
     /// change can no longer arrive.
-    pub async fn applied(&self, steps: &[SavedStep]) -> Result<BTreeSet<PlanHash>, StoreError> {
-        let named = |step: &SavedStep| json!({ "scope": step.id.scope, "key": step.id.key, "hash": step.hash, "since": step.planned_at });
-        let given = [Given::json(&steps.iter().map(named).collect::<Value>())];
-        let (mut intents, _) = self.ask::<Intent>(NamedQuery::Applied, &given).await?;
+    pub async fn applied_plan_step_hashes(
+        &self,
+        steps: &[SavedPlanStep],
+    ) -> Result<BTreeSet<PlanHash>, StoreError> {
+        let named = |step: &SavedPlanStep| json!({ "scope": step.id.scope, "key": step.id.key, "hash": step.hash, "since": step.planned_at });
+        let given = [SqlParameter::json(
+            &steps.iter().map(named).collect::<Value>(),
+        )];
+        let (mut intents, _) = self
+            .run_interactive_query::<AuditLogIntentRow>(NamedQuery::Applied, &given)
+            .await?;
         let open = intents.iter().filter(|intent| !intent.is_done);
         let open: Vec<LogId> = open.map(|intent| intent.id).collect();
         if !open.is_empty() {
-            self.close_intents(&open).await?;
-            intents = self.ask(NamedQuery::Applied, &given).await?.0;
+            self.close_open_audit_intents(&open).await?;
+            intents = self
+                .run_interactive_query(NamedQuery::Applied, &given)
+                .await?
+                .0;
         }
         if let Some(open) = intents.iter().find(|intent| !intent.is_done) {
             let why = format!(
@@ -58,22 +68,28 @@ impl PgStore {
         Ok(intents.into_iter().map(|intent| intent.plan_hash).collect())
     }
 
-    /// Returns the outcomes of the actions in a time range, oldest first, optionally of one ticket.
-    pub async fn actions(
+    /// Returns the audit log outcomes of operators' actions in a time range, oldest first, optionally only those of one
+    /// ticket.
+    pub async fn logged_actions_in_range(
         &self,
         range: Window,
         ticket: Option<&str>,
     ) -> Result<Vec<LogEntry>, StoreError> {
         let given = [
-            Given::At(range.from),
-            Given::At(range.to),
-            ticket.map_or(Given::Null, |ticket| Given::Text(ticket.to_owned())),
-            Given::int(MOST_ACTIONS),
+            SqlParameter::At(range.from),
+            SqlParameter::At(range.to),
+            ticket.map_or(SqlParameter::Null, |ticket| {
+                SqlParameter::Text(ticket.to_owned())
+            }),
+            SqlParameter::int(MAX_ACTIONS_PER_REPORT),
         ];
-        let (actions, _) = self.ask(NamedQuery::Actions, &given).await?;
-        if actions.len() >= MOST_ACTIONS {
-            let what =
-                format!("the range has {MOST_ACTIONS} or more actions. Choose a shorter one");
+        let (actions, _) = self
+            .run_interactive_query(NamedQuery::Actions, &given)
+            .await?;
+        if actions.len() >= MAX_ACTIONS_PER_REPORT {
+            let what = format!(
+                "the range has {MAX_ACTIONS_PER_REPORT} or more actions. Choose a shorter one"
+            );
             return Err(StoreError::TimedOut { what });
         }
         Ok(actions)
@@ -82,19 +98,31 @@ impl PgStore {
     /// Returns every unfinished payment, also those that live reconciliation has set aside.
     pub async fn unfinished_payments(&self) -> Result<Vec<Record>, StoreError> {
         let given = [
-            Given::int(MOST_ROWS),
-            Given::Int(0),
-            Given::json(&Value::Null),
+            SqlParameter::int(MAX_BACKLOG_ROWS),
+            SqlParameter::Int(0),
+            SqlParameter::json(&Value::Null),
         ];
-        match self.ask(NamedQuery::Unknown, &given).await {
+        match self
+            .run_interactive_query(NamedQuery::Unknown, &given)
+            .await
+        {
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             read => Ok(read?.0),
         }
     }
 
     /// Returns the deploys and other changes since a time.
-    pub async fn changes_since(&self, since: Instant) -> Result<Vec<ChangeEvent>, StoreError> {
-        let given = [Given::At(since), Given::Int(MOST_CHANGES)];
-        Ok(self.ask(NamedQuery::Changes, &given).await?.0)
+    pub async fn service_changes_since(
+        &self,
+        since: Instant,
+    ) -> Result<Vec<ChangeEvent>, StoreError> {
+        let given = [
+            SqlParameter::At(since),
+            SqlParameter::Int(MAX_SERVICE_CHANGE_EVENTS),
+        ];
+        Ok(self
+            .run_interactive_query(NamedQuery::Changes, &given)
+            .await?
+            .0)
     }
 }

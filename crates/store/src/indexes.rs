@@ -2,16 +2,17 @@
 //! visible.
 
 use super::postgres::PgStore;
-use super::reading::Reading;
-use mapping::Index;
+use super::reading::ReadOnlyConnection;
+use mapping::MissingIndex;
 use monitor::store_error::StoreError;
 
 impl PgStore {
-    pub async fn missing_indexes(&self) -> Result<Vec<Index>, StoreError> {
-        let bound = self.bound().await?;
-        let work =
-            async |reading: &mut Reading| mapping::missing_indexes(&bound.schema, reading).await;
-        self.read_interactive(self.options.read_within, "checking the indexes", work)
+    pub async fn missing_indexes(&self) -> Result<Vec<MissingIndex>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            mapping::missing_indexes(&bound.schema, reading).await
+        };
+        self.run_interactive_read(self.options.read_within, "checking the indexes", work)
             .await
     }
 }

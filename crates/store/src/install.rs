@@ -5,25 +5,25 @@
 
 use sqlx::{Decode, Executor, Postgres, Type};
 
-use super::act::call::BEGIN_WRITING;
-use super::error::{meaning, sqlstate};
-use super::options::{INSTALLER, StoreOptions};
-use super::reading::{Plans, Reading, only};
-use super::scripted;
+use super::act::call::BEGIN_READ_WRITE_SQL;
+use super::error::{convert_sqlx_error, sqlstate};
+use super::options::{INSTALLER_APPLICATION_NAME, StoreOptions};
+use super::reading::{QueryPlanCaching, ReadOnlyConnection, expect_single_row};
+use super::trusted_script_sql;
 use super::version;
-use mapping::install::Generated;
+use mapping::install::GeneratedInstallSql;
 use mapping::library;
-use mapping::readiness::{self, Problem};
-use mapping::{Mapping, Schema, WriteSupport};
+use mapping::readiness::{self, MappingProblem};
+use mapping::{DatabaseTopology, Mapping, Schema};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 
-const NAME: &str = "SELECT unstuck.set_environment($1, $2)";
+const SET_ENVIRONMENT_SQL: &str = "SELECT unstuck.set_environment($1, $2)";
 
 /// Returns the suffix of the role names: empty, or the database's name if another database on the
 /// server already uses these roles. Otherwise an operator of one database would be an operator of
 /// both.
-const ROLES: &str = "SELECT coalesce( \
+const ROLE_SUFFIX_SQL: &str = "SELECT coalesce( \
     (SELECT substring(r.rolname::text FROM '^unstuck_definer(.*)$') FROM pg_catalog.pg_proc f \
       JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace AND n.nspname = 'unstuck' \
       JOIN pg_catalog.pg_roles r ON r.oid = f.proowner WHERE f.proname = 'append' LIMIT 1), \
@@ -34,11 +34,11 @@ const ROLES: &str = "SELECT coalesce( \
         WHERE s.refclassid = 'pg_catalog.pg_authid'::regclass AND s.refobjid = to_regrole('unstuck_definer')::oid AND s.dbid NOT IN (0, d.oid))), \
     '')";
 
-pub const CITUS: &str =
+pub const IS_CITUS_SQL: &str =
     "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')";
 
-/// The roles of a script. No other word begins with one of them.
-const OWN_ROLES: &[&str] = &[
+/// The roles that the install script creates. No other word in the script begins with one of their names.
+const INSTALLED_ROLE_NAMES: &[&str] = &[
     "definer",
     "books",
     "reader",
@@ -47,28 +47,30 @@ const OWN_ROLES: &[&str] = &[
     "recoverer",
 ];
 
-/// An install script, made from a mapping. The console never runs it.
+/// The SQL script that installs schema `unstuck`, generated from a table mapping. The console never runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Script {
+pub struct SchemaInstallScript {
     pub(super) text: String,
     warnings: Vec<String>,
 }
 
-impl Script {
-    /// The whole script, comments included: it is made to be read.
+impl SchemaInstallScript {
+    /// Returns the whole script. It includes the comments, because people are meant to read it.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// The problems of the mapping that do not keep it from being installed.
+    /// Returns the problems of the table mapping that do not prevent the installation.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
 
-    /// The same script with roles of one database alone: their names end in `suffix`.
+    /// Returns a copy of the script whose role names end in `suffix`, so that the roles belong to one database only.
     #[must_use]
-    pub fn with_roles(&self, suffix: &str) -> Self {
-        let roles = OWN_ROLES.iter().map(|role| format!("unstuck_{role}"));
+    pub fn with_role_suffix(&self, suffix: &str) -> Self {
+        let roles = INSTALLED_ROLE_NAMES
+            .iter()
+            .map(|role| format!("unstuck_{role}"));
         Self {
             text: roles.fold(self.text.clone(), |text, role| {
                 text.replace(&role, &format!("{role}{suffix}"))
@@ -78,15 +80,18 @@ impl Script {
     }
 }
 
-/// The install script for a schema.
-pub fn script_of(schema: &Schema) -> Script {
-    let generated = Generated::new(schema);
+/// Generates the install script for a database's mapped tables.
+pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
+    let generated = GeneratedInstallSql::new(schema);
     let fixed = |parts: &[&str]| {
-        library::install(parts).replace("{schema version}", &version::CURRENT.to_string())
+        library::install_script_parts(parts).replace(
+            "{schema version}",
+            &version::CURRENT_SCHEMA_VERSION.to_string(),
+        )
     };
     let parts = [
         fixed(&["version_check", "roles"]),
-        fixed(if schema.is_distributed() {
+        fixed(if schema.is_citus_coordinator() {
             &["citus"]
         } else {
             &[]
@@ -102,8 +107,8 @@ pub fn script_of(schema: &Schema) -> Script {
             "settlement",
             "live",
         ]),
-        generated.rights(),
-        generated.functions(),
+        generated.grant_privileges_sql(),
+        generated.create_functions_sql(),
         fixed(&[
             "writing",
             "holds",
@@ -115,7 +120,7 @@ pub fn script_of(schema: &Schema) -> Script {
             "rights",
         ]),
     ];
-    Script {
+    SchemaInstallScript {
         text: parts.join("\n"),
         warnings: Vec::new(),
     }
@@ -126,47 +131,50 @@ pub fn script_of(schema: &Schema) -> Script {
 ///
 /// # Errors
 /// No connection, or a mapping that does not fit the tables.
-pub async fn script(
+pub async fn generate_install_script(
     mapping: Option<&Mapping>,
     options: &StoreOptions,
-) -> Result<Script, StoreError> {
-    let work = async |reading: &mut Reading| {
-        let is_citus: bool = only(reading.own(CITUS, &[]).await?)?;
+) -> Result<SchemaInstallScript, StoreError> {
+    let work = async |reading: &mut ReadOnlyConnection| {
+        let is_citus: bool = expect_single_row(reading.query_catalogue(IS_CITUS_SQL, &[]).await?)?;
         let writes = if is_citus {
-            WriteSupport::Distributed
+            DatabaseTopology::Distributed
         } else {
-            WriteSupport::OneServer
+            DatabaseTopology::OneServer
         };
-        let schema = mapping::resolve(mapping, writes, reading).await?;
-        if let Some(mistake) = schema.finish_mistake() {
+        let schema = mapping::resolve_schema(mapping, writes, reading).await?;
+        if let Some(mistake) = schema.direct_write_config_error() {
             return Err(StoreError::CannotAnswer {
                 why: mistake.to_owned(),
             });
         }
         // The checks read rows, and a slow one must not keep the schema from being installed.
-        let warnings = match readiness::all_problems(&schema, reading).await {
-            Ok(problems) => problems.iter().map(Problem::sentences).collect(),
+        let warnings = match readiness::find_all_mapping_problems(&schema, reading).await {
+            Ok(problems) => problems
+                .iter()
+                .map(MappingProblem::message_with_fix)
+                .collect(),
             Err(why) => vec![format!(
                 "The mapping could not be checked against the rows ({why}). Run unstuck doctor."
             )],
         };
         Ok((schema, warnings))
     };
-    let mut reading = Reading::open(options, Plans::AsNeeded).await?;
+    let mut reading = ReadOnlyConnection::open(options, QueryPlanCaching::AsNeeded).await?;
     let checked = reading
-        .read(
+        .run_in_transaction(
             options,
             options.read_within,
             "install",
-            crate::connect::first_requests(),
+            crate::connect::initial_inspection_queries(),
             work,
         )
         .await;
     reading.close().await;
     let (schema, warnings) = checked?;
-    Ok(Script {
+    Ok(SchemaInstallScript {
         warnings,
-        ..script_of(&schema)
+        ..install_script_for_schema(&schema)
     })
 }
 
@@ -174,14 +182,17 @@ pub async fn script(
 ///
 /// # Errors
 /// No connection.
-pub async fn roles(options: &StoreOptions) -> Result<String, StoreError> {
-    ask(options, ROLES).await
+pub async fn read_role_suffix(options: &StoreOptions) -> Result<String, StoreError> {
+    fetch_scalar_as_installer(options, ROLE_SUFFIX_SQL).await
 }
 
 /// Returns the environment that an earlier installation has stored, if it can be read.
 pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
-    const STORED: &str = "SELECT ARRAY[e.name::text, e.kind::text] FROM unstuck.environment e";
-    let [name, kind]: [String; 2] = ask(options, STORED).await.ok()?;
+    const STORED_ENVIRONMENT_SQL: &str =
+        "SELECT ARRAY[e.name::text, e.kind::text] FROM unstuck.environment e";
+    let [name, kind]: [String; 2] = fetch_scalar_as_installer(options, STORED_ENVIRONMENT_SQL)
+        .await
+        .ok()?;
     Some(Environment {
         name,
         kind: kind.parse().ok()?,
@@ -190,55 +201,64 @@ pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
 
 /// Whether an upgrade has kept the two minutes for which approvals lasted in earlier versions, and the
 /// owner has never chosen that limit.
-pub async fn keeps_old_approval_limit(options: &StoreOptions) -> bool {
-    const KEPT: &str = "SELECT l.act_window_s = 120 AND NOT EXISTS (
+pub async fn has_legacy_approval_expiry(options: &StoreOptions) -> bool {
+    const LEGACY_APPROVAL_EXPIRY_SQL: &str = "SELECT l.act_window_s = 120 AND NOT EXISTS (
         SELECT 1 FROM unstuck.action_log a WHERE a.action = 'set limit' AND pg_catalog.starts_with(a.detail, 'act_window_s'))
       FROM unstuck.limits l";
-    ask(options, KEPT).await.unwrap_or(false)
+    fetch_scalar_as_installer(options, LEGACY_APPROVAL_EXPIRY_SQL)
+        .await
+        .unwrap_or(false)
 }
 
-async fn ask<T>(options: &StoreOptions, query: &'static str) -> Result<T, StoreError>
+async fn fetch_scalar_as_installer<T>(
+    options: &StoreOptions,
+    query: &'static str,
+) -> Result<T, StoreError>
 where
     T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,
 {
-    let mut session = options.open(INSTALLER).await?;
+    let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
     let asked = sqlx::query_scalar(query)
         .fetch_one(&mut session.connection)
         .await;
     session.close().await;
-    asked.map_err(|error| meaning(&error, "install"))
+    asked.map_err(|error| convert_sqlx_error(&error, "install"))
 }
 
 /// Runs the script and names the environment, in one transaction. Doing it again changes nothing.
 ///
 /// # Errors
 /// No connection, or not the rights of the owner; nothing was applied then.
-pub async fn apply(
+pub async fn execute_install_script(
     options: &StoreOptions,
-    script: &Script,
+    script: &SchemaInstallScript,
     environment: &Environment,
 ) -> Result<(), StoreError> {
-    const WHAT: &str = "install";
+    const INSTALL_ERROR_CONTEXT: &str = "install";
     // Not the console: whoever reads the server's log must be able to tell them apart.
-    let mut session = options.open(INSTALLER).await?;
+    let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
     let connection = &mut session.connection;
     let work = async {
-        connection.execute(BEGIN_WRITING).await?;
-        connection.execute(sqlx::raw_sql(scripted(script))).await?;
-        let name = sqlx::query(NAME)
+        connection.execute(BEGIN_READ_WRITE_SQL).await?;
+        connection
+            .execute(sqlx::raw_sql(trusted_script_sql(script)))
+            .await?;
+        let name = sqlx::query(SET_ENVIRONMENT_SQL)
             .bind(&environment.name)
             .bind(environment.kind.as_str());
         name.execute(&mut *connection).await?;
         connection.execute("COMMIT").await
     };
-    work.await
-        .map_err(|error| refused(&error).unwrap_or_else(|| meaning(&error, WHAT)))?;
+    work.await.map_err(|error| {
+        error_raised_by_script(&error)
+            .unwrap_or_else(|| convert_sqlx_error(&error, INSTALL_ERROR_CONTEXT))
+    })?;
     session.close().await;
     Ok(())
 }
 
 /// Returns the error that the script itself raised, whose message says how to proceed.
-fn refused(error: &sqlx::Error) -> Option<StoreError> {
+fn error_raised_by_script(error: &sqlx::Error) -> Option<StoreError> {
     let raised = sqlstate(error).as_deref() == Some("P0001");
     let why = error
         .as_database_error()

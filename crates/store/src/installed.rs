@@ -8,22 +8,24 @@
 use std::collections::BTreeMap;
 
 use super::postgres::PgStore;
-use super::reading::{Given, Reading};
+use super::reading::{ReadOnlyConnection, SqlParameter};
 use super::version::SchemaVersion;
-use mapping::install::Generated;
+use mapping::install::GeneratedInstallSql;
 use monitor::store_error::StoreError;
 
-/// `what hash`, a line an object: written by `UNSTUCK_BLESS=1 cargo test installed` from a fresh installation.
-const LISTED: &str = include_str!("installed.txt");
+/// The expected hash of each installed object, one `what hash` line per object. `UNSTUCK_BLESS=1 cargo test installed`
+/// writes the file from a fresh installation.
+const EXPECTED_OBJECT_HASHES: &str = include_str!("installed.txt");
 
 /// Tables that an earlier version made and this one no longer writes. An upgrade keeps them with their rows.
-const BEFORE: &str = include_str!("installed_before.txt");
+const LEGACY_TABLE_HASHES: &str = include_str!("installed_before.txt");
 
-/// Lists the objects and their hashes in the connected database.
-pub const FOUND: &str = include_str!("installed.sql");
+/// The query that lists the objects of schema `unstuck` with their hashes.
+pub const OBJECT_HASHES_SQL: &str = include_str!("installed.sql");
 
 /// Makes the server qualify names with their schema, whatever the role's search path is.
-const PLAIN: &str = "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)";
+const RESTRICT_SEARCH_PATH_SQL: &str =
+    "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)";
 
 impl PgStore {
     /// Returns one sentence for each difference from what this version installs, or an empty list
@@ -31,48 +33,67 @@ impl PgStore {
     ///
     /// # Errors
     /// No connection, no schema `unstuck`, one of another version, or no right to read its tables.
-    pub async fn differences(&self) -> Result<Vec<String>, StoreError> {
-        if let Some(why) = self.bound().await?.version.mismatch() {
+    pub async fn installed_schema_differences(&self) -> Result<Vec<String>, StoreError> {
+        if let Some(why) = self
+            .get_or_inspect_database()
+            .await?
+            .version
+            .version_mismatch_message()
+        {
             return Err(StoreError::CannotAnswer { why });
         }
-        let mut found = self.installed().await?;
-        found.retain(|what, hash| !BEFORE.lines().any(|left| left == format!("{what} {hash}")));
-        Ok(compare(&listed(LISTED), &found))
+        let mut found = self.installed_object_hashes().await?;
+        found.retain(|what, hash| {
+            !LEGACY_TABLE_HASHES
+                .lines()
+                .any(|left| left == format!("{what} {hash}"))
+        });
+        Ok(describe_hash_differences(
+            &parse_object_hashes(EXPECTED_OBJECT_HASHES),
+            &found,
+        ))
     }
 
     /// Which version of schema `unstuck` the database has.
     pub async fn schema_version(&self) -> Result<SchemaVersion, StoreError> {
-        Ok(self.bound().await?.version)
+        Ok(self.get_or_inspect_database().await?.version)
     }
 
     /// Every object of schema `unstuck` with its hash.
-    pub async fn installed(&self) -> Result<BTreeMap<String, String>, StoreError> {
-        let bound = self.bound().await?;
-        let generated = Generated::new(&bound.schema);
+    pub async fn installed_object_hashes(&self) -> Result<BTreeMap<String, String>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let generated = GeneratedInstallSql::new(&bound.schema);
         let given = [
-            Given::json(&generated.sources()),
-            Given::Text(generated.write_rights()),
+            SqlParameter::json(&generated.function_sources()),
+            SqlParameter::Text(generated.write_privileges_list()),
         ];
-        let work = async |reading: &mut Reading| {
-            reading.own::<String>(PLAIN, &[]).await?;
-            reading.own::<(String, String)>(FOUND, &given).await
+        let work = async |reading: &mut ReadOnlyConnection| {
+            reading
+                .query_catalogue::<String>(RESTRICT_SEARCH_PATH_SQL, &[])
+                .await?;
+            reading
+                .query_catalogue::<(String, String)>(OBJECT_HASHES_SQL, &given)
+                .await
         };
         Ok(self
-            .read_interactive(self.options.audit_within, "checking schema unstuck", work)
+            .run_interactive_read(self.options.audit_within, "checking schema unstuck", work)
             .await?
             .into_iter()
             .collect())
     }
 }
 
-fn listed(text: &str) -> BTreeMap<String, String> {
+fn parse_object_hashes(text: &str) -> BTreeMap<String, String> {
     let lines = text.lines().filter_map(|line| line.rsplit_once(' '));
     lines
         .map(|(what, hash)| (what.to_owned(), hash.to_owned()))
         .collect()
 }
 
-fn compare(listed: &BTreeMap<String, String>, found: &BTreeMap<String, String>) -> Vec<String> {
+fn describe_hash_differences(
+    listed: &BTreeMap<String, String>,
+    found: &BTreeMap<String, String>,
+) -> Vec<String> {
     let gone = listed
         .iter()
         .filter_map(|(what, hash)| match found.get(what) {
@@ -99,13 +120,16 @@ mod tests {
 
     #[test]
     fn what_differs_is_named_and_how() {
-        let ours = listed("function a(text) 01\ntrigger t on x 02\ntable x 03\n");
-        assert_eq!(compare(&ours, &ours), Vec::<String>::new());
-        let theirs = listed(
+        let ours = parse_object_hashes("function a(text) 01\ntrigger t on x 02\ntable x 03\n");
+        assert_eq!(
+            describe_hash_differences(&ours, &ours),
+            Vec::<String>::new()
+        );
+        let theirs = parse_object_hashes(
             "function a(text) 99\ntable x 03\nfunction b() 04\nlimit s is 0, but the audit log has no entry that set this value 05",
         );
         assert_eq!(
-            compare(&ours, &theirs),
+            describe_hash_differences(&ours, &theirs),
             [
                 "function a(text): changed",
                 "trigger t on x: missing",
@@ -117,6 +141,10 @@ mod tests {
 
     #[test]
     fn the_list_that_is_built_in_is_read_whole() {
-        assert!(listed(LISTED).len() > 100 && listed(LISTED).len() == LISTED.lines().count());
+        assert!(
+            parse_object_hashes(EXPECTED_OBJECT_HASHES).len() > 100
+                && parse_object_hashes(EXPECTED_OBJECT_HASHES).len()
+                    == EXPECTED_OBJECT_HASHES.lines().count()
+        );
     }
 }

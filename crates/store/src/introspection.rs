@@ -5,66 +5,75 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::postgres::PgStore;
-use crate::reading::{Given, Reading, only};
-use mapping::database::{Columns, Database};
-use mapping::own_rules::Replacement;
-use mapping::readiness::{self, Problem};
+use crate::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
+use mapping::database::{Database, ResultColumnTypes};
+use mapping::own_rules::QueryFileOutcome;
+use mapping::readiness::{self, MappingProblem};
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 
 impl PgStore {
-    /// Returns the columns of those of these tables that the login's search path has. No mapping is needed.
-    pub async fn columns_of(
+    /// Returns the column names of each of these tables that is on the login's search path. No table mapping is needed.
+    pub async fn table_column_names(
         &self,
         tables: &[&str],
     ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
-        self.read_interactive(
+        self.run_interactive_read(
             self.options.read_within,
             "reading the catalogue",
-            async |reading| mapping::columns_of(tables, reading).await,
+            async |reading| mapping::read_table_columns(tables, reading).await,
         )
         .await
     }
 
-    /// Returns the problems of the mapping that make a resume unsafe or incomplete.
-    pub async fn mapping_problems(&self) -> Result<Vec<Problem>, StoreError> {
-        let bound = self.bound().await?;
-        let work =
-            async |reading: &mut Reading| readiness::all_problems(&bound.schema, reading).await;
-        self.read_interactive(self.options.read_within, "checking the mapping", work)
+    /// Returns the problems of the table mapping that make resuming a payment unsafe or incomplete.
+    pub async fn table_mapping_problems(&self) -> Result<Vec<MappingProblem>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            readiness::find_all_mapping_problems(&bound.schema, reading).await
+        };
+        self.run_interactive_read(self.options.read_within, "checking the mapping", work)
             .await
     }
 
-    /// Returns the ending that `install` gives the names of this database's roles.
-    pub async fn role_suffix(&self) -> Result<String, StoreError> {
-        crate::install::roles(&self.options).await
+    /// Returns the suffix that `install` appends to the names of this database's roles.
+    pub async fn database_role_name_suffix(&self) -> Result<String, StoreError> {
+        crate::install::read_role_suffix(&self.options).await
     }
 
     /// Returns the name of the role that owns the database.
     pub async fn database_owner(&self) -> Result<String, StoreError> {
-        const OWNER: &str = "SELECT pg_catalog.pg_get_userbyid(d.datdba)::text FROM pg_catalog.pg_database d \
+        const DATABASE_OWNER_SQL: &str = "SELECT pg_catalog.pg_get_userbyid(d.datdba)::text FROM pg_catalog.pg_database d \
             WHERE d.datname = pg_catalog.current_database()";
-        self.read_interactive(
+        self.run_interactive_read(
             self.options.read_within,
             "reading the catalogue",
-            async |reading| only(reading.own(OWNER, &[]).await?),
+            async |reading| {
+                expect_single_row(reading.query_catalogue(DATABASE_OWNER_SQL, &[]).await?)
+            },
         )
         .await
     }
 
-    /// Connects, and returns what became of each file of `--queries`.
-    pub async fn replacements(&self) -> Result<Vec<Replacement>, StoreError> {
-        Ok(self.bound().await?.profile.replacements.clone())
+    /// Connects, and returns the status of each replacement query file that was given with `--queries`.
+    pub async fn query_file_replacements(&self) -> Result<Vec<QueryFileOutcome>, StoreError> {
+        Ok(self
+            .get_or_inspect_database()
+            .await?
+            .profile
+            .replacements
+            .clone())
     }
 }
 
-impl Database for Reading {
+impl Database for ReadOnlyConnection {
     async fn fetch_texts(
         &mut self,
         sql: &'static str,
         arrays: &[Vec<String>],
     ) -> Result<Vec<String>, StoreError> {
-        self.own(sql, &parameters(arrays)).await
+        self.query_catalogue(sql, &text_array_parameters(arrays))
+            .await
     }
 
     async fn fetch_positions(
@@ -72,7 +81,8 @@ impl Database for Reading {
         sql: &'static str,
         arrays: &[Vec<String>],
     ) -> Result<Vec<usize>, StoreError> {
-        self.own(sql, &parameters(arrays)).await
+        self.query_catalogue(sql, &text_array_parameters(arrays))
+            .await
     }
 
     async fn fetch_document(
@@ -80,22 +90,25 @@ impl Database for Reading {
         sql: &'static str,
         arrays: &[Vec<String>],
     ) -> Result<Value, StoreError> {
-        only(self.own(sql, &parameters(arrays)).await?)
+        expect_single_row(
+            self.query_catalogue(sql, &text_array_parameters(arrays))
+                .await?,
+        )
     }
 
     async fn fetch_generated(&mut self, checked: &Checked) -> Result<Value, StoreError> {
-        only(self.ask(checked, &[]).await?)
+        expect_single_row(self.run_query(checked, &[]).await?)
     }
 
-    async fn describe(&mut self, checked: &Checked) -> Result<Columns, StoreError> {
-        Reading::describe(self, checked).await
+    async fn describe(&mut self, checked: &Checked) -> Result<ResultColumnTypes, StoreError> {
+        ReadOnlyConnection::describe_columns(self, checked).await
     }
 
     async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
-        Reading::plan(self, checked).await
+        ReadOnlyConnection::explain_query(self, checked).await
     }
 }
 
-fn parameters(arrays: &[Vec<String>]) -> Vec<Given> {
-    arrays.iter().cloned().map(Given::Texts).collect()
+fn text_array_parameters(arrays: &[Vec<String>]) -> Vec<SqlParameter> {
+    arrays.iter().cloned().map(SqlParameter::Texts).collect()
 }

@@ -1,28 +1,33 @@
 //! Finds tables that look like stores of idempotency keys and are not mapped.
 
-use super::connect::Bound;
-use super::reading::{Given, Reading, Request};
+use super::connect::DatabaseInspection;
+use super::reading::{ReadOnlyConnection, SqlParameter, StatementRequest};
 
-const KEY_STORES: &str = include_str!("key_stores.sql");
+const FIND_IDEMPOTENCY_TABLES_SQL: &str = include_str!("key_stores.sql");
 
-impl Bound {
-    /// Returns the request for those tables. An application that finishes payments itself also finishes its records.
-    pub(super) fn key_stores_request(&self) -> Option<Request> {
+impl DatabaseInspection {
+    /// Returns the query that finds unmapped tables of idempotency keys. There is none if the application finishes
+    /// payments itself, because it then also finishes its idempotency records.
+    pub(super) fn idempotency_table_search_query(&self) -> Option<StatementRequest> {
         let tables = self.schema.mapping().tables.keys();
-        let mapped = tables.map(|relation| self.schema.whole_name(*relation));
+        let mapped = tables.map(|relation| self.schema.qualified_table_name(*relation));
         let known = mapped.chain(self.profile.tables.iter().cloned());
-        let given = [Given::Texts(
+        let given = [SqlParameter::Texts(
             known.filter(|name| !name.is_empty()).collect(),
         )];
         self.profile
             .application
             .is_none()
-            .then(|| Request::own(KEY_STORES, &given))
+            .then(|| StatementRequest::catalogue_query(FIND_IDEMPOTENCY_TABLES_SQL, &given))
     }
 
-    /// Returns the tables that are neither mapped nor listed in `ignored_tables`. They are only advice, so an error gives none.
-    pub(super) async fn unmapped_key_stores(&self, reading: &mut Reading) -> Vec<String> {
-        let Some(request) = self.key_stores_request() else {
+    /// Returns the tables that seem to hold idempotency keys, and are neither mapped nor listed in `ignored_tables`.
+    /// The list is only advice, so it is empty after an error.
+    pub(super) async fn unmapped_idempotency_tables(
+        &self,
+        reading: &mut ReadOnlyConnection,
+    ) -> Vec<String> {
+        let Some(request) = self.idempotency_table_search_query() else {
             return Vec::new();
         };
         let mut found: Vec<String> = reading.fetch(&request).await.unwrap_or_default();

@@ -3,42 +3,50 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::locked;
+use super::lock_ignoring_poison;
 use super::postgres::PgStore;
 use payments::evidence::{ChargeOwner, Class, Evidence, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderKey, RecordId};
 use payments::record::RecordDetail;
-use payments::terms::KeyPayment;
+use payments::terms::PaymentWithSameKey;
 
-/// How many operations are remembered. Beyond that all is forgotten, and learned again from the next look-up.
-const MOST_OPERATIONS: usize = 20_000;
+/// The maximum number of payment operations whose discovered ids are cached. Beyond that, the cache is cleared, and the
+/// next provider look-ups fill it again.
+const MAX_DISCOVERED_ID_CACHE_SIZE: usize = 20_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Known {
-    /// The order of an operation whose rows name none.
+pub(super) struct DiscoveredPaymentIds {
+    /// The order id of a payment operation whose database rows name no order.
     pub order: Option<OrderId>,
-    /// The row that the charge was made for, if the key has several payment rows.
+    /// The payment that the charge was made for, if the idempotency key has several payment rows.
     pub payment: Option<PaymentId>,
-    /// Provider keys on charges that seem to be the operation's, though they are not its key.
+    /// Provider keys that differ from the operation's own key, but appear on charges that seem to belong to the
+    /// operation.
     pub strange_keys: BTreeSet<ProviderKey>,
 }
 
-pub(super) type KnownOperations = BTreeMap<RecordId, Known>;
+pub(super) type DiscoveredIdsByRecord = BTreeMap<RecordId, DiscoveredPaymentIds>;
 
 impl PgStore {
-    /// Remembers the order of an operation whose rows do not name it. The rows win where they do.
-    pub fn name_order(&self, id: &RecordId, order: OrderId) {
-        self.remember(id, |known| known.order = Some(order));
+    /// Remembers the order id of a payment operation whose rows do not name it. An order id in the rows takes
+    /// precedence.
+    pub fn remember_order_id(&self, id: &RecordId, order: OrderId) {
+        self.update_discovered_payment_ids(id, |known| known.order = Some(order));
     }
 
-    /// Remembers what a look-up adds to the rows: the order that the operation's own charge names, and provider keys that may be
-    /// another record's. Returns true when it was new, so that the operation is worth reading again.
-    pub fn learn_from(&self, detail: &RecordDetail, evidence: &Evidence) -> bool {
+    /// Caches the ids that a provider look-up adds to the database rows: the order that the operation's own charge
+    /// names, and provider keys that may be another idempotency record's. Returns true if an id was new, so that the
+    /// operation is worth reading again.
+    pub fn cache_ids_from_provider_lookup(
+        &self,
+        detail: &RecordDetail,
+        evidence: &Evidence,
+    ) -> bool {
         let record = &detail.record;
         let owners: Vec<_> = evidence
             .charges()
             .iter()
-            .map(|charge| (charge, charge.owner(detail)))
+            .map(|charge| (charge, charge.owning_payment_or_order(detail)))
             .collect();
         let own = owners
             .iter()
@@ -57,44 +65,52 @@ impl PgStore {
         let keys: Vec<&ProviderKey> = keys
             .filter(|key| !key.as_str().is_empty() && Some(*key) != detail.provider_key.as_ref())
             .collect();
-        let payment = charged_row(detail, evidence);
+        let payment = sibling_payment_with_charge(detail, evidence);
         if order.is_none() && payment.is_none() && keys.is_empty() {
             return false;
         }
-        let before = self.known_of(&record.id);
-        self.remember(&record.id, |known| {
+        let before = self.discovered_payment_ids(&record.id);
+        self.update_discovered_payment_ids(&record.id, |known| {
             known.order = known.order.take().or(order.cloned());
             known.payment = payment.cloned().or(known.payment.take());
             known.strange_keys.extend(keys.into_iter().cloned());
         });
-        self.known_of(&record.id) != before
+        self.discovered_payment_ids(&record.id) != before
     }
 
-    pub(super) fn known_of(&self, id: &RecordId) -> Known {
-        locked(&self.operations)
+    pub(super) fn discovered_payment_ids(&self, id: &RecordId) -> DiscoveredPaymentIds {
+        lock_ignoring_poison(&self.operations)
             .get(id)
             .cloned()
             .unwrap_or_default()
     }
 
-    fn remember(&self, id: &RecordId, change: impl FnOnce(&mut Known)) {
-        let mut operations = locked(&self.operations);
-        if operations.len() >= MOST_OPERATIONS && !operations.contains_key(id) {
+    fn update_discovered_payment_ids(
+        &self,
+        id: &RecordId,
+        change: impl FnOnce(&mut DiscoveredPaymentIds),
+    ) {
+        let mut operations = lock_ignoring_poison(&self.operations);
+        if operations.len() >= MAX_DISCOVERED_ID_CACHE_SIZE && !operations.contains_key(id) {
             operations.clear();
         }
         change(operations.entry(id.clone()).or_default());
     }
 }
 
-/// Returns another open row of the same key if a charge names it, and none names the row that was read.
-fn charged_row<'d>(detail: &'d RecordDetail, evidence: &Evidence) -> Option<&'d PaymentId> {
-    let own = KeyPayment {
+/// Returns another open payment of the same idempotency key if a charge names it, and no charge names the payment that
+/// was read.
+fn sibling_payment_with_charge<'d>(
+    detail: &'d RecordDetail,
+    evidence: &Evidence,
+) -> Option<&'d PaymentId> {
+    let own = PaymentWithSameKey {
         payment: detail.record.payment.clone()?,
         status: detail.record.payment_status.clone()?,
         provider_ref: detail.record.provider_ref.clone(),
         provider_key: detail.provider_key.clone(),
     };
-    let names = |charge: &Observed, row: &KeyPayment, other: &KeyPayment| {
+    let names = |charge: &Observed, row: &PaymentWithSameKey, other: &PaymentWithSameKey| {
         let has_own_key = row.provider_key.is_some()
             && other.provider_key.is_some()
             && row.provider_key != other.provider_key;
@@ -102,7 +118,7 @@ fn charged_row<'d>(detail: &'d RecordDetail, evidence: &Evidence) -> Option<&'d 
             || row
                 .provider_ref
                 .as_ref()
-                .is_some_and(|stored| charge.is(stored))
+                .is_some_and(|stored| charge.is_known_by_id(stored))
             || (has_own_key && charge.provider_key == row.provider_key)
     };
     let charges = || {

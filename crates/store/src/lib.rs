@@ -45,40 +45,41 @@ mod set_aside;
 pub mod settlement;
 pub mod version;
 
-pub use case::MOST_CASE_ROWS;
-pub use history::MOST_ACTIONS;
-pub use poll::MOST_REPLICA_LAG;
-pub use record_facts::{MOST_LOOK_UPS, MOST_TIMELINE_EVENTS};
+pub use case::MAX_CASE_ROWS_PER_SOURCE;
+pub use history::MAX_ACTIONS_PER_REPORT;
+pub use poll::MAX_REPLICA_LAG;
+pub use record_facts::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS};
 
-/// The text of a checked statement, for the server.
-fn vouched(checked: &Checked) -> SqlStr {
-    trusted(checked.shared_sql())
+/// Returns the text of a checked statement as SQL that sqlx will send.
+fn trusted_statement_sql(checked: &Checked) -> SqlStr {
+    mark_sql_as_safe(checked.shared_sql())
 }
 
-/// A checked install script, whole. Never on a console connection.
-fn scripted(script: &install::Script) -> SqlStr {
-    trusted(script.text().into())
+/// Returns a whole checked install script as SQL that sqlx will send. It is never run on a console connection.
+fn trusted_script_sql(script: &install::SchemaInstallScript) -> SqlStr {
+    mark_sql_as_safe(script.text().into())
 }
 
-/// Checked statements that were joined into one message.
-fn batched(batch: &batch::Batch) -> SqlStr {
-    trusted(batch.text().into())
+/// Returns a batch of checked statements as SQL that sqlx will send.
+fn trusted_batch_sql(batch: &batch::StatementBatch) -> SqlStr {
+    mark_sql_as_safe(batch.text().into())
 }
 
-/// Only the three functions above call this, and each takes text that passed the gate.
+/// Tells sqlx that a text is safe SQL. Only the functions for a statement, an install script and a batch call this, and
+/// each passes text that has been checked.
 #[expect(clippy::disallowed_methods, reason = "the text has passed the gate")]
-fn trusted(text: Arc<str>) -> SqlStr {
+fn mark_sql_as_safe(text: Arc<str>) -> SqlStr {
     AssertSqlSafe(text).into_sql_str()
 }
 
-/// The crate's clock, which timeouts need.
-fn clock() -> Instant {
+/// Returns the current monotonic time, which this crate's timeouts use.
+fn monotonic_now() -> Instant {
     Instant::now()
 }
 
 /// Locks state that tasks share, for a short access. A mutex that was poisoned by another task's
 /// panic is still used.
-fn locked<T>(shared: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+fn lock_ignoring_poison<T>(shared: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     shared
         .lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner)

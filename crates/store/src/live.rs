@@ -5,27 +5,27 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::act::call::{Answered, CallOutcome, call};
-use super::act::ready;
-use super::locked;
-use super::options::Server;
+use super::act::call::{GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
+use super::act::open_write_session;
+use super::lock_ignoring_poison;
+use super::options::ConnectionTarget;
 use super::postgres::PgStore;
-use super::reading::Given;
+use super::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
 use payments::evidence::{Class, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
-    FindingKey, KeyFormat, Matches, OpenPayments, PaymentRow, ReconciliationState, RowGroup,
-    RowSelection,
+    DatabaseRowMatches, FindingAcknowledgementKey, NoRiskPaymentCriteria, PaymentMethodGroup,
+    PaymentRow, PaymentRowSelection, ReconciliationState, ReconciliationStateKeyFormat,
 };
 use payments::query::Window;
 use payments::time::Instant;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
-/// So many rows are read by one statement. With more, nothing is concluded from it.
-const MOST_ROWS: usize = 20_000;
+/// The maximum number of rows that one statement reads. If there are more, nothing is concluded from its result.
+const MAX_RECONCILIATION_ROWS: usize = 20_000;
 
 /// A charge as `get_booked` takes it.
 #[derive(Serialize)]
@@ -38,23 +38,27 @@ struct ChargeToMatch<'c> {
 }
 
 impl PgStore {
-    /// Names this database and its mapping. A stored comparison is valid for this text only.
-    pub fn comparison_identity(&self, format: KeyFormat) -> String {
+    /// Returns a text that identifies this database and its table mapping. A stored reconciliation state is valid only
+    /// for the same text.
+    pub fn database_and_mapping_identity(&self, format: ReconciliationStateKeyFormat) -> String {
         let place = match &self.options.server {
-            Server::Address(address) => address.identity(),
-            Server::Options(options) => format!(
+            ConnectionTarget::Address(address) => address.servers_and_database_label(),
+            ConnectionTarget::Options(options) => format!(
                 "{}:{}/{}",
                 options.get_host(),
                 options.get_port(),
                 options.get_database().unwrap_or_default()
             ),
         };
-        let mapping = Mapping::identity(self.options.mapping.as_deref(), format);
+        let mapping = Mapping::fingerprint_text(self.options.mapping.as_deref(), format);
         format!("{place} {mapping}")
     }
 
     /// Returns the rows that the ids of these charges lead to, and the database's time.
-    pub async fn matches(&self, charges: &[Observed]) -> Result<(Matches, Instant), StoreError> {
+    pub async fn match_charges_to_rows(
+        &self,
+        charges: &[Observed],
+    ) -> Result<(DatabaseRowMatches, Instant), StoreError> {
         let wanted = charges.iter().enumerate().map(|(n, charge)| ChargeToMatch {
             n,
             refs: charge
@@ -67,137 +71,189 @@ impl PgStore {
             is_refunded: charge.class != Class::Succeeded || charge.money.refunded > Some(0),
         });
         let wanted: Vec<ChargeToMatch<'_>> = wanted.collect();
-        let given = [Given::json(&wanted), Given::int(MOST_ROWS)];
-        let (rows, at) = self.ask(NamedQuery::Booked, &given).await?;
-        let matches = Matches {
-            rows: complete(rows, "belong to these charges")?,
-            paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once,
+        let given = [
+            SqlParameter::json(&wanted),
+            SqlParameter::int(MAX_RECONCILIATION_ROWS),
+        ];
+        let (rows, at) = self
+            .run_interactive_query(NamedQuery::Booked, &given)
+            .await?;
+        let matches = DatabaseRowMatches {
+            rows: ensure_below_row_limit(rows, "belong to these charges")?,
+            paid_once: self.get_or_inspect_database().await?.profile.order_paid
+                == PaymentsAllowedPerOrder::Once,
         };
         Ok((matches, at))
     }
 
-    /// Returns the newest paid payments of a time, `most` at the most.
-    pub async fn newest_paid_rows(
+    /// Returns the newest paid payments in a time window, up to `most` rows.
+    pub async fn newest_paid_payments(
         &self,
         window: Window,
         most: usize,
     ) -> Result<Vec<PaymentRow>, StoreError> {
         let given = [
-            Given::At(window.from),
-            Given::At(window.to),
-            Given::int(most),
+            SqlParameter::At(window.from),
+            SqlParameter::At(window.to),
+            SqlParameter::int(most),
         ];
-        Ok(self.ask(NamedQuery::PaidRows, &given).await?.0)
+        Ok(self
+            .run_interactive_query(NamedQuery::PaidRows, &given)
+            .await?
+            .0)
     }
 
-    /// Returns all paid payments of a time.
-    pub async fn paid_rows(&self, window: Window) -> Result<Vec<PaymentRow>, StoreError> {
-        let rows = self.newest_paid_rows(window, MOST_ROWS).await?;
-        complete(rows, "have the same creation time")
+    /// Returns all paid payments in a time window.
+    pub async fn paid_payments_in_window(
+        &self,
+        window: Window,
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let rows = self
+            .newest_paid_payments(window, MAX_RECONCILIATION_ROWS)
+            .await?;
+        ensure_below_row_limit(rows, "have the same creation time")
     }
 
     /// Returns the newest unfinished payments that store a provider's id.
-    pub async fn open_rows(&self, since: Instant) -> Result<Vec<PaymentRow>, StoreError> {
-        let given = [Given::At(since), Given::Int(self.options.page)];
-        Ok(self.ask(NamedQuery::OpenRows, &given).await?.0)
-    }
-
-    pub async fn rows_to_ask(
+    pub async fn open_payments_with_provider_id(
         &self,
-        selection: &RowSelection,
+        since: Instant,
     ) -> Result<Vec<PaymentRow>, StoreError> {
         let given = [
-            Given::Text(selection.state.to_string()),
-            Given::At(selection.window.from),
-            Given::At(selection.window.to),
-            Given::Text(
+            SqlParameter::At(since),
+            SqlParameter::Int(self.options.page),
+        ];
+        Ok(self
+            .run_interactive_query(NamedQuery::OpenRows, &given)
+            .await?
+            .0)
+    }
+
+    pub async fn payments_to_look_up(
+        &self,
+        selection: &PaymentRowSelection,
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let given = [
+            SqlParameter::Text(selection.state.to_string()),
+            SqlParameter::At(selection.window.from),
+            SqlParameter::At(selection.window.to),
+            SqlParameter::Text(
                 selection
                     .after
                     .as_ref()
                     .map(ToString::to_string)
                     .unwrap_or_default(),
             ),
-            Given::int(selection.most.unwrap_or(MOST_ROWS)),
+            SqlParameter::int(selection.most.unwrap_or(MAX_RECONCILIATION_ROWS)),
         ];
-        let (rows, _) = self.ask(NamedQuery::RowsToAsk, &given).await?;
-        complete(
+        let (rows, _) = self
+            .run_interactive_query(NamedQuery::RowsToAsk, &given)
+            .await?;
+        ensure_below_row_limit(
             rows,
             "of the window are not paid. Shorten `compare_back` in [policy]",
         )
     }
 
-    /// Whether the mapping says which payments are paid. Nothing can be compared without that.
-    pub fn maps_paid_payments(&self) -> bool {
+    /// Whether the table mapping says which payments are paid. Reconciliation is impossible without that.
+    pub fn has_paid_status_mapping(&self) -> bool {
         self.options.mapping.as_ref().is_none_or(|mapping| {
             let payments = mapping.tables.get(&Relation::Payments);
-            payments.is_some_and(|table| table.has("succeeded"))
+            payments.is_some_and(|table| table.has_column_role("succeeded"))
         })
     }
 
-    pub async fn row_groups(&self, since: Instant) -> Result<Vec<RowGroup>, StoreError> {
-        let given = [Given::At(since), Given::int(MOST_ROWS)];
-        let (groups, _) = self.ask(NamedQuery::RowGroups, &given).await?;
-        complete(groups, "differ in method and account")
+    pub async fn payment_methods_and_accounts(
+        &self,
+        since: Instant,
+    ) -> Result<Vec<PaymentMethodGroup>, StoreError> {
+        let given = [
+            SqlParameter::At(since),
+            SqlParameter::int(MAX_RECONCILIATION_ROWS),
+        ];
+        let (groups, _) = self
+            .run_interactive_query(NamedQuery::RowGroups, &given)
+            .await?;
+        ensure_below_row_limit(groups, "differ in method and account")
     }
 
-    /// Tells the polls which open payments need no alarm. Without a comparison, all count.
-    pub fn set_open_payments(&self, provider: &ProviderName, open: Option<OpenPayments>) {
-        let compared = &mut locked(&self.shared_state).compared;
+    /// Tells the polls which of a provider's open payments put no money at risk. Without a reconciliation result, all
+    /// of them count as at risk.
+    pub fn set_no_risk_payment_criteria(
+        &self,
+        provider: &ProviderName,
+        open: Option<NoRiskPaymentCriteria>,
+    ) {
+        let compared = &mut lock_ignoring_poison(&self.shared_state).compared;
         match open {
             Some(open) => compared.insert(provider.clone(), open),
             None => compared.remove(provider),
         };
     }
 
-    /// Returns those of these findings that the log has as acknowledged. Without schema `unstuck` there are none.
-    pub async fn acknowledged(
+    /// Returns those of these reconciliation findings that the audit log records as acknowledged. Without schema
+    /// `unstuck` there are none.
+    pub async fn acknowledged_findings(
         &self,
-        keys: &[FindingKey],
-    ) -> Result<BTreeSet<FindingKey>, StoreError> {
-        let given = [Given::Texts(keys.iter().map(ToString::to_string).collect())];
-        match self.ask::<String>(NamedQuery::Acknowledged, &given).await {
-            Ok((found, _)) => Ok(found.into_iter().map(FindingKey::new).collect()),
+        keys: &[FindingAcknowledgementKey],
+    ) -> Result<BTreeSet<FindingAcknowledgementKey>, StoreError> {
+        let given = [SqlParameter::Texts(
+            keys.iter().map(ToString::to_string).collect(),
+        )];
+        match self
+            .run_interactive_query::<String>(NamedQuery::Acknowledged, &given)
+            .await
+        {
+            Ok((found, _)) => Ok(found
+                .into_iter()
+                .map(FindingAcknowledgementKey::new)
+                .collect()),
             Err(StoreError::CannotAnswer { .. }) => Ok(BTreeSet::new()),
             Err(error) => Err(error),
         }
     }
 
-    /// Reads a stored state. One that this version cannot read counts as none.
-    pub async fn live_state(&self, key: &str) -> Result<Option<ReconciliationState>, StoreError> {
-        let given = [Given::Text(key.to_owned())];
-        let (mut found, _) = self.ask::<Value>(NamedQuery::LiveState, &given).await?;
+    /// Reads the stored state of live reconciliation. A state that this version cannot read counts as absent.
+    pub async fn load_reconciliation_state(
+        &self,
+        key: &str,
+    ) -> Result<Option<ReconciliationState>, StoreError> {
+        let given = [SqlParameter::Text(key.to_owned())];
+        let (mut found, _) = self
+            .run_interactive_query::<Value>(NamedQuery::LiveState, &given)
+            .await?;
         Ok(found
             .pop()
             .and_then(|state| serde_json::from_value(state).ok()))
     }
 
-    /// Stores a state in schema `unstuck`, if this login may.
-    pub async fn save_live_state(
+    /// Stores the state of live reconciliation in schema `unstuck`, if this login is allowed to.
+    pub async fn save_reconciliation_state(
         &self,
         key: &str,
         state: &ReconciliationState,
     ) -> Result<(), StoreError> {
-        let mut line = ready(self).await?;
+        let mut line = open_write_session(self).await?;
         let order = json!({ "key": key, "state": state });
-        let answer = call(self, &mut line, "do_save_live_state", order).await;
+        let answer = call_guarded_function(self, &mut line, "do_save_live_state", order).await;
         line.close().await;
         match answer? {
-            Answered {
-                word: CallOutcome::Done,
+            GuardedCallResponse {
+                word: GuardedCallOutcome::Done,
                 ..
             } => Ok(()),
-            Answered { why, .. } => Err(StoreError::CannotAnswer {
+            GuardedCallResponse { why, .. } => Err(StoreError::CannotAnswer {
                 why: why.unwrap_or_default(),
             }),
         }
     }
 }
 
-fn complete<T>(rows: Vec<T>, what: &str) -> Result<Vec<T>, StoreError> {
-    if rows.len() < MOST_ROWS {
+fn ensure_below_row_limit<T>(rows: Vec<T>, what: &str) -> Result<Vec<T>, StoreError> {
+    if rows.len() < MAX_RECONCILIATION_ROWS {
         return Ok(rows);
     }
     Err(StoreError::CannotAnswer {
-        why: format!("more than {MOST_ROWS} payments {what}"),
+        why: format!("more than {MAX_RECONCILIATION_ROWS} payments {what}"),
     })
 }

@@ -3,43 +3,51 @@
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::Given;
+use super::reading::SqlParameter;
 use crate::rows;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::{OrderId, PaymentId};
-use payments::names::PaymentNames;
+use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
 
-/// The number of payments in one query.
-const AT_ONCE: usize = 2_000;
+/// The maximum number of payments whose order numbers and customers are read in one query.
+const PAYMENTS_PER_QUERY: usize = 2_000;
 
-rows! { PaymentNames { order_code, email, customer_id, status } }
+rows! { PaymentDisplayInfo { order_code, email, customer_id, status } }
 
 impl PgStore {
-    /// Returns the names of each record, in the same order.
-    pub async fn names_of(&self, records: &[&Record]) -> Result<Vec<PaymentNames>, StoreError> {
+    /// Returns the order number and customer details of each record, in the order of the records.
+    pub async fn customer_details_of_records(
+        &self,
+        records: &[&Record],
+    ) -> Result<Vec<PaymentDisplayInfo>, StoreError> {
         let ids: Vec<_> = records
             .iter()
             .map(|record| (record.payment.as_ref(), record.order.as_ref()))
             .collect();
-        self.names(&ids).await
+        self.customer_details_by_ids(&ids).await
     }
 
-    /// Returns the names for each pair of a payment and an order, in the same order.
-    pub async fn names(
+    /// Returns the order number and customer details for each pair of a payment id and an order id, in the order of the
+    /// pairs.
+    pub async fn customer_details_by_ids(
         &self,
         ids: &[(Option<&PaymentId>, Option<&OrderId>)],
-    ) -> Result<Vec<PaymentNames>, StoreError> {
+    ) -> Result<Vec<PaymentDisplayInfo>, StoreError> {
         let mut names = Vec::with_capacity(ids.len());
-        for ids in ids.chunks(AT_ONCE) {
+        for ids in ids.chunks(PAYMENTS_PER_QUERY) {
             let asked: Value = ids
                 .iter()
                 .enumerate()
                 .map(|(n, (payment, order))| json!({ "n": n, "payment": payment, "order": order }))
                 .collect();
-            let given = [Given::json(&asked)];
-            names.extend(self.ask::<PaymentNames>(NamedQuery::Names, &given).await?.0);
+            let given = [SqlParameter::json(&asked)];
+            names.extend(
+                self.run_interactive_query::<PaymentDisplayInfo>(NamedQuery::Names, &given)
+                    .await?
+                    .0,
+            );
         }
         Ok(names)
     }

@@ -10,42 +10,42 @@ use mapping::own_rules::RuleSettings;
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
-use pgconnect::{Address, Pooling, Session};
+use pgconnect::{ConnectionPoolingMode, PgConnectionSettings, Session};
 
-/// What every console connection calls itself.
-pub const APPLICATION: &str = "unstuck";
+/// The application name of every console connection.
+pub const CONSOLE_APPLICATION_NAME: &str = "unstuck";
 
-/// What the one connection that applies an install script calls itself.
-pub const INSTALLER: &str = "unstuck-install";
+/// The application name of the connection that applies an install script.
+pub const INSTALLER_APPLICATION_NAME: &str = "unstuck-install";
 
-/// The kind of program that uses a store.
+/// The kind of program that uses the PostgreSQL store: the console or a short-lived command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Lifetime {
-    /// It runs for hours, and keeps few idle connections.
+pub enum StoreClientKind {
+    /// The interactive console, which runs for hours and keeps few idle connections.
     Console,
-    /// It ends soon, and opens as few connections as it can.
+    /// A short-lived command, which opens as few connections as it can.
     Command,
 }
 
 #[derive(Clone)]
-pub(super) enum Server {
-    Address(Arc<Address>),
-    /// Options that somebody made for the driver.
+pub(super) enum ConnectionTarget {
+    Address(Arc<PgConnectionSettings>),
+    /// Connection options for the driver that the caller has already built.
     Options(Box<PgConnectOptions>),
 }
 
 /// The settings of a store. The default timeouts suit a poll every two seconds.
 #[derive(Clone)]
 pub struct StoreOptions {
-    pub(super) server: Server,
-    /// What is known of a pooler before it is noticed.
-    pub pooling: Pooling,
-    pub lifetime: Lifetime,
-    /// The team's policy values, which are passed to rules and signals.
+    pub(super) server: ConnectionTarget,
+    /// The pooling mode that is assumed before a connection pooler is detected.
+    pub pooling: ConnectionPoolingMode,
+    pub lifetime: StoreClientKind,
+    /// The team's policy values, which are passed to the queries for rules and health signals.
     pub policy: Policy,
     /// The configured environment. Changes are refused if the database records a different one.
     pub environment: Option<Environment>,
-    /// The mapping that the configuration gives. Without one, the database must have the tables of a built-in mapping.
+    /// The table mapping from the configuration. Without one, the database must have the tables of a built-in mapping.
     pub mapping: Option<Arc<Mapping>>,
     /// The team's own rules, and those that it switched off.
     pub rules: RuleSettings,
@@ -54,17 +54,18 @@ pub struct StoreOptions {
     pub poll_within: Duration,
     /// The timeout for re-reading one record, or for a search.
     pub read_within: Duration,
-    /// The timeout for one full audit of one rule.
+    /// The timeout for checking one rule against all rows.
     pub audit_within: Duration,
-    /// How long the console waits for a guarded call before it says Unknown. It never cancels one.
+    /// How long the console waits for a guarded call before it reports the outcome as Unknown. It never cancels the
+    /// call.
     pub act_within: Duration,
-    /// The number of rows that a list has at first.
+    /// The initial row limit of a polled list.
     pub page: i64,
     /// The number of rows up to which the lists of records grow, if the database is quick enough.
     pub longest_page: i64,
-    /// How far back the first poll reads a table of responses, in whole minutes.
+    /// How far back the first poll reads the service's table of HTTP responses, in whole minutes.
     pub rates_back: payments::time::Seconds,
-    /// The time after which a finished audit is repeated when nothing was found.
+    /// The time after which a rule that had no violations is checked against all rows again.
     pub audit_every: Duration,
     /// The delay before the database is inspected again, after an inspection was cut short or a
     /// statement stopped matching the tables. It is six times as long while the mismatch persists.
@@ -73,32 +74,37 @@ pub struct StoreOptions {
 
 impl StoreOptions {
     pub fn new(server: PgConnectOptions) -> Self {
-        Self::with(Server::Options(Box::new(server)))
+        Self::with_default_settings(ConnectionTarget::Options(Box::new(server)))
     }
 
     /// Creates options for any address that `psql` accepts.
-    pub fn at(address: Address) -> Self {
-        Self::with(Server::Address(Arc::new(address)))
+    pub fn from_address(address: PgConnectionSettings) -> Self {
+        Self::with_default_settings(ConnectionTarget::Address(Arc::new(address)))
     }
 
-    /// Opens a session that calls itself `application`.
-    pub(super) async fn open(&self, application: &str) -> Result<Session, StoreError> {
+    /// Opens a session with `application` as its application name.
+    pub(super) async fn open_session(&self, application: &str) -> Result<Session, StoreError> {
         match &self.server {
             // Boxed: everything that ever connects would carry its size.
-            Server::Address(address) => {
-                Box::pin(address.open(application, self.connect_within)).await
+            ConnectionTarget::Address(address) => {
+                Box::pin(address.open_session(application, self.connect_within)).await
             }
-            Server::Options(options) => {
-                Box::pin(pgconnect::open(options, application, self.connect_within)).await
+            ConnectionTarget::Options(options) => {
+                Box::pin(pgconnect::open_session_with_options(
+                    options,
+                    application,
+                    self.connect_within,
+                ))
+                .await
             }
         }
     }
 
-    fn with(server: Server) -> Self {
+    fn with_default_settings(server: ConnectionTarget) -> Self {
         Self {
             server,
-            pooling: Pooling::default(),
-            lifetime: Lifetime::Console,
+            pooling: ConnectionPoolingMode::default(),
+            lifetime: StoreClientKind::Console,
             policy: Policy::default(),
             environment: None,
             mapping: None,
@@ -110,7 +116,7 @@ impl StoreOptions {
             act_within: Duration::from_secs(15),
             page: 200,
             longest_page: 10_000,
-            rates_back: crate::poll::rates::TAIL,
+            rates_back: crate::poll::rates::INITIAL_REQUEST_RATE_LOOKBACK,
             audit_every: Duration::from_mins(10),
             look_again: Duration::from_secs(10),
         }
@@ -118,7 +124,7 @@ impl StoreOptions {
 }
 
 impl std::fmt::Debug for StoreOptions {
-    /// Without the server: its options hold the password.
+    /// Formats the options without the server, because its connection options hold the password.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("StoreOptions")
             .field("pooling", &self.pooling)

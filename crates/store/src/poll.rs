@@ -17,78 +17,81 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::connect::{Asking, Bound};
+use super::connect::{DatabaseInspection, QueryTransaction};
 use super::options::StoreOptions;
-use super::reading::{Ahead, Given, Request, Then, only};
-use super::{clock, locked, rows};
-use guard::approval::MOST_DECISIONS;
+use super::reading::{
+    PrefetchRequests, SqlParameter, StatementRequest, TransactionAfterPrefetch, expect_single_row,
+};
+use super::{lock_ignoring_poison, monotonic_now, rows};
+use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
-use monitor::backlog::MOST_ROWS;
-use monitor::snapshot::{Attention, Cost, Snapshot};
+use monitor::backlog::MAX_BACKLOG_ROWS;
+use monitor::snapshot::{OperatorAttention, PollCost, Snapshot};
 
-use counts::{CountQuery, Counts};
-use lists::{ListQuery, Lists};
+use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
+use lists::{CachedRecordLists, RecordListQuery};
 use payments::ids::ProviderName;
-use payments::live::OpenPayments;
+use payments::live::NoRiskPaymentCriteria;
 use payments::time::Seconds;
-use rates::RatesCache;
-use rules::RuleCache;
+use rates::RequestRateCache;
+use rules::RuleCheckTracker;
 
-pub use data_warning::MOST_REPLICA_LAG;
+pub use data_warning::MAX_REPLICA_LAG;
 
 /// The interval between reads of the less frequently updated panels.
-const SLOW: Duration = Duration::from_secs(5);
+const SLOW_PANEL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The lists and the slower panels are read this much later if nobody presses keys, and if the
-/// database is not on the screen.
-const UNATTENDED: Duration = Duration::from_secs(5);
-const DISTANT: Duration = Duration::from_secs(50);
+/// The extra delay before the record lists and the slower panels are read again while nobody presses keys. A database
+/// that is not on the screen has a delay of its own.
+const IDLE_REFRESH_DELAY: Duration = Duration::from_secs(5);
+const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
 
-/// How far back the providers' numbers, the offenders and the changes go.
-const PROVIDERS_BACK: Seconds = Seconds(600);
-const OFFENDERS_BACK: Seconds = Seconds(900);
-const CHANGES_BACK: Seconds = Seconds(7_200);
+/// How far back the provider statistics go. The next two constants set the same for the rejected clients and the
+/// service changes.
+const PROVIDER_STATS_WINDOW: Seconds = Seconds(600);
+const REJECTED_CLIENTS_WINDOW: Seconds = Seconds(900);
+const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
 
-/// How many lines the short lists have.
-const SHORT: i64 = 50;
+/// The row limit of the short panel lists, such as provider statistics and service changes.
+const SHORT_PANEL_ROW_LIMIT: i64 = 50;
 
 /// The number of audit log rows that a poll with all rows reads.
-const LONG_LOG: i64 = 2_000;
+const FULL_POLL_AUDIT_LOG_ROWS: i64 = 2_000;
 
 /// Selects how many stuck and unknown records a poll lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Rows {
-    /// The oldest ones, as many as a screen needs. Recent results may be reused.
+pub(super) enum PollRowLimit {
+    /// Lists the oldest records, as many as a screen needs. Recent results may be reused.
     FirstPage,
-    /// Up to [`MOST_ROWS`] of each list, all read in this transaction.
+    /// Lists up to [`MAX_BACKLOG_ROWS`] stuck records and as many unknown ones, all read in this transaction.
     All,
 }
 
-/// What the polls of one connection keep between each other.
+/// The cached results that one connection keeps from one poll to the next.
 #[derive(Default)]
 pub(super) struct PollState {
-    /// The panels that are asked less often, as the last poll that asked them saw them.
+    /// The less frequently updated panels, as of the last poll that read them.
     slow: Option<(Instant, Snapshot)>,
-    counts: Option<Counts>,
-    lists: Option<Lists>,
-    breaks: Option<settlement::CachedBreaks>,
+    counts: Option<CachedHealthSignalCounts>,
+    lists: Option<CachedRecordLists>,
+    breaks: Option<settlement::CachedSettlementBreaks>,
 }
 
 /// The state that polls and background work share.
 #[derive(Default)]
-pub(super) struct SharedState {
-    pub(super) rates: RatesCache,
-    pub(super) rules: RuleCache,
-    pub(super) attention: Attention,
+pub(super) struct SharedPollingState {
+    pub(super) rates: RequestRateCache,
+    pub(super) rules: RuleCheckTracker,
+    pub(super) attention: OperatorAttention,
     /// What each provider's live reconciliation knows about open payments.
-    pub(super) compared: BTreeMap<ProviderName, OpenPayments>,
+    pub(super) compared: BTreeMap<ProviderName, NoRiskPaymentCriteria>,
     /// Whether a change was sent since the last poll, which then reads everything again.
     pub(super) has_written: bool,
-    server: data_warning::Server,
+    server: data_warning::TrackedServerState,
 }
 
-impl SharedState {
-    pub(super) fn open_payments(&self) -> Option<OpenPayments> {
+impl SharedPollingState {
+    pub(super) fn no_risk_payment_criteria(&self) -> Option<NoRiskPaymentCriteria> {
         self.compared.values().cloned().reduce(|mut all, one| {
             all.merge(one);
             all
@@ -96,30 +99,30 @@ impl SharedState {
     }
 
     /// Clears the state that is specific to one server: watermarks and cached results.
-    pub(super) fn begin_again(&mut self) {
-        self.rates = RatesCache::default();
-        self.rules.begin_again();
+    pub(super) fn reset_server_caches(&mut self) {
+        self.rates = RequestRateCache::default();
+        self.rules.restart_all_checks();
         self.server.clocks = None;
     }
 }
 
 /// The inputs of a poll that are known before its transaction starts.
-pub(super) struct Start {
-    listed: Rows,
-    open_payments: Option<OpenPayments>,
-    counting: CountQuery,
+pub(super) struct PollInputs {
+    listed: PollRowLimit,
+    open_payments: Option<NoRiskPaymentCriteria>,
+    counting: HealthSignalCountQuery,
 }
 
-impl Start {
+impl PollInputs {
     pub(super) fn new(
         options: &StoreOptions,
         state: &PollState,
-        shared_state: &Mutex<SharedState>,
-        listed: Rows,
+        shared_state: &Mutex<SharedPollingState>,
+        listed: PollRowLimit,
     ) -> Self {
-        let shared_state = locked(shared_state);
-        let open_payments = shared_state.open_payments();
-        let counting = CountQuery::new(
+        let shared_state = lock_ignoring_poison(shared_state);
+        let open_payments = shared_state.no_risk_payment_criteria();
+        let counting = HealthSignalCountQuery::new(
             options,
             shared_state.attention,
             state.counts.as_ref(),
@@ -132,37 +135,39 @@ impl Start {
         }
     }
 
-    /// Returns the requests that every poll makes.
-    pub(super) fn requests(&self, bound: &Bound) -> Ahead {
-        let counts = self.counting.first_request(bound);
-        Ahead::new(
-            [data_warning::request(bound)].into_iter().chain(counts),
-            Then::Continue,
+    /// Returns the queries that every poll sends first.
+    pub(super) fn initial_poll_queries(&self, bound: &DatabaseInspection) -> PrefetchRequests {
+        let counts = self.counting.checksum_or_count_request(bound);
+        PrefetchRequests::new(
+            [data_warning::server_status_request(bound)]
+                .into_iter()
+                .chain(counts),
+            TransactionAfterPrefetch::Continue,
         )
     }
 }
 
 /// Runs every query that is due, in the current transaction.
-pub(super) async fn poll(
+pub(super) async fn run_poll_queries(
     options: &StoreOptions,
     state: &mut PollState,
-    shared_state: &Mutex<SharedState>,
-    asking: &mut Asking<'_>,
-    start: Start,
+    shared_state: &Mutex<SharedPollingState>,
+    asking: &mut QueryTransaction<'_>,
+    start: PollInputs,
 ) -> Snapshot {
-    let Start {
+    let PollInputs {
         listed,
         open_payments,
         counting,
     } = start;
-    if listed == Rows::All {
+    if listed == PollRowLimit::All {
         *state = PollState::default();
     }
-    if std::mem::take(&mut locked(shared_state).has_written) {
+    if std::mem::take(&mut lock_ignoring_poison(shared_state).has_written) {
         state.slow = None;
         state.counts = None;
         state.breaks = None;
-        state.lists.iter_mut().for_each(Lists::expire);
+        state.lists.iter_mut().for_each(CachedRecordLists::expire);
     }
     let spent_before = asking.reading.spent;
     let db_now = asking.reading.now;
@@ -170,28 +175,33 @@ pub(super) async fn poll(
     let data_warning::DataWarnings {
         behind,
         mut warnings,
-    } = data_warning::read(shared_state, asking).await;
-    warnings.extend(asking.bound.schema.mapping().warnings());
-    let counts = counting.read(asking, state.counts.take()).await;
+    } = data_warning::read_data_warnings(shared_state, asking).await;
+    warnings.extend(asking.bound.schema.mapping().unmapped_status_warnings());
+    let counts = counting
+        .read_or_reuse_counts(asking, state.counts.take())
+        .await;
     state.counts = counts.as_ref().ok().cloned();
     let lines = counts.map(|counts| counts.lines);
     let compared = lines.as_deref().ok().filter(|_| open_payments.is_some());
-    let set_aside = compared.map(rows::set_aside);
-    let counted = lines.map(|lines| rows::pulses(&lines));
+    let set_aside = compared.map(rows::count_payments_not_at_risk);
+    let counted = lines.map(|lines| rows::aggregate_health_signal_counts(&lines));
     let at_risk = counted
         .as_ref()
         .ok()
         .and_then(|(_, at_risk)| at_risk.clone());
-    let pulse = asking.answer(counted.map(|(pulse, _)| pulse));
-    let attention = locked(shared_state).attention;
-    let all_rows = i64::try_from(MOST_ROWS).unwrap_or(i64::MAX);
+    let pulse = asking.query_result_to_panel_value(counted.map(|(pulse, _)| pulse));
+    let attention = lock_ignoring_poison(shared_state).attention;
+    let all_rows = i64::try_from(MAX_BACKLOG_ROWS).unwrap_or(i64::MAX);
     let (later, pages) = match attention {
-        _ if listed == Rows::All => (Duration::ZERO, all_rows..=all_rows),
-        Attention::Close => (Duration::ZERO, options.page..=options.longest_page),
-        Attention::Unattended => (UNATTENDED, options.page..=options.longest_page),
-        Attention::Distant => (DISTANT, SHORT..=SHORT),
+        _ if listed == PollRowLimit::All => (Duration::ZERO, all_rows..=all_rows),
+        OperatorAttention::Close => (Duration::ZERO, options.page..=options.longest_page),
+        OperatorAttention::Unattended => (IDLE_REFRESH_DELAY, options.page..=options.longest_page),
+        OperatorAttention::Distant => (
+            OFF_SCREEN_REFRESH_DELAY,
+            SHORT_PANEL_ROW_LIMIT..=SHORT_PANEL_ROW_LIMIT,
+        ),
     };
-    let query = ListQuery::new(
+    let query = RecordListQuery::new(
         options,
         pages,
         state.lists.as_ref(),
@@ -205,39 +215,44 @@ pub(super) async fn poll(
     let current = state
         .lists
         .take()
-        .filter(|last| last.answers(&query, later));
-    let kept_slow = state.slow.take().filter(|(due, _)| clock() < *due + later);
-    let slow_queries = SlowQueries::new(options, listed, db_now);
+        .filter(|last| last.is_reusable_for(&query, later));
+    let kept_slow = state
+        .slow
+        .take()
+        .filter(|(due, _)| monotonic_now() < *due + later);
+    let slow_queries = SlowPanelQueries::new(options, listed, db_now);
     let mut due = Vec::new();
     if current.is_none() {
-        due.extend(query.requests(asking.bound));
+        due.extend(query.statement_requests(asking.bound));
     }
-    due.extend(rates::next_request(
+    due.extend(rates::next_request_rate_query(
         asking.bound,
         shared_state,
         options.rates_back,
     ));
     if kept_slow.is_none() {
-        due.extend(slow_queries.requests(asking.bound));
+        due.extend(slow_queries.statement_requests(asking.bound));
     }
-    asking.prefetch(due, Then::Continue).await;
+    asking
+        .prefetch(due, TransactionAfterPrefetch::Continue)
+        .await;
     let lists = match current {
         Some(lists) => lists,
-        None => query.read(asking).await,
+        None => query.read_stuck_and_unknown(asking).await,
     };
-    let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
-    let rates = rates::tail(asking, shared_state, options.rates_back).await;
-    let rates = asking.answer(rates);
+    let CachedRecordLists { stuck, unknown, .. } = state.lists.insert(lists).clone();
+    let rates = rates::read_newest_request_counts(asking, shared_state, options.rates_back).await;
+    let rates = asking.query_result_to_panel_value(rates);
     let (due, slow) = match kept_slow {
         Some(known) => known,
         None => (
-            clock() + SLOW,
-            slow_queries.read(asking, options, state).await,
+            monotonic_now() + SLOW_PANEL_INTERVAL,
+            slow_queries.read_panels(asking, options, state).await,
         ),
     };
     state.slow = Some((due, slow.clone()));
-    rules::windows(&options.policy.rules, asking, shared_state).await;
-    let rules = locked(shared_state).rules.reports(
+    rules::check_rules_on_newest_rows(&options.policy.rules, asking, shared_state).await;
+    let rules = lock_ignoring_poison(shared_state).rules.rule_reports(
         &profile.rules,
         &profile.rules_off,
         &options.policy.rules,
@@ -245,7 +260,7 @@ pub(super) async fn poll(
     let spent = asking.reading.spent.saturating_sub(spent_before);
     let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
     let (cost, signals_off) = (
-        Cost {
+        PollCost {
             queries: asking.reading.asked,
             millis,
         },
@@ -269,42 +284,47 @@ pub(super) async fn poll(
 }
 
 /// The parameters of the panels that are read less often.
-struct SlowQueries {
-    page: [Given; 1],
-    providers: [Given; 2],
-    offenders: [Given; 2],
-    changes: [Given; 2],
-    log: [Given; 1],
-    approvals: [Given; 5],
-    decisions: [Given; 1],
+struct SlowPanelQueries {
+    page: [SqlParameter; 1],
+    providers: [SqlParameter; 2],
+    offenders: [SqlParameter; 2],
+    changes: [SqlParameter; 2],
+    log: [SqlParameter; 1],
+    approvals: [SqlParameter; 5],
+    decisions: [SqlParameter; 1],
 }
 
-impl SlowQueries {
-    fn new(options: &StoreOptions, listed: Rows, now: payments::time::Instant) -> Self {
-        let back = |length: Seconds| [Given::At(length.before(now)), Given::Int(SHORT)];
+impl SlowPanelQueries {
+    fn new(options: &StoreOptions, listed: PollRowLimit, now: payments::time::Instant) -> Self {
+        let back = |length: Seconds| {
+            [
+                SqlParameter::At(length.before(now)),
+                SqlParameter::Int(SHORT_PANEL_ROW_LIMIT),
+            ]
+        };
         let log_rows = match listed {
-            Rows::FirstPage => SHORT,
-            Rows::All => LONG_LOG,
+            PollRowLimit::FirstPage => SHORT_PANEL_ROW_LIMIT,
+            PollRowLimit::All => FULL_POLL_AUDIT_LOG_ROWS,
         };
         Self {
-            page: [Given::Int(options.page)],
-            providers: back(PROVIDERS_BACK),
-            offenders: back(OFFENDERS_BACK),
-            changes: back(CHANGES_BACK),
-            log: [Given::Int(log_rows)],
+            page: [SqlParameter::Int(options.page)],
+            providers: back(PROVIDER_STATS_WINDOW),
+            offenders: back(REJECTED_CLIENTS_WINDOW),
+            changes: back(SERVICE_CHANGES_WINDOW),
+            log: [SqlParameter::Int(log_rows)],
             approvals: [
-                Given::Int(SHORT),
-                Given::Null,
-                Given::Null,
-                Given::Null,
-                Given::Text("one for each plan".to_owned()),
+                SqlParameter::Int(SHORT_PANEL_ROW_LIMIT),
+                SqlParameter::Null,
+                SqlParameter::Null,
+                SqlParameter::Null,
+                SqlParameter::Text("one for each plan".to_owned()),
             ],
-            decisions: [Given::int(MOST_DECISIONS)],
+            decisions: [SqlParameter::int(MAX_DECISIONS_PER_POLL)],
         }
     }
 
-    fn requests(&self, bound: &Bound) -> Vec<Request> {
-        let queries: [(NamedQuery, &[Given]); 9] = [
+    fn statement_requests(&self, bound: &DatabaseInspection) -> Vec<StatementRequest> {
+        let queries: [(NamedQuery, &[SqlParameter]); 9] = [
             (NamedQuery::Recoverer, &[]),
             (NamedQuery::Reports, &self.page),
             (NamedQuery::Providers, &self.providers),
@@ -317,33 +337,49 @@ impl SlowQueries {
         ];
         queries
             .into_iter()
-            .filter_map(|(query, given)| bound.request(query, given))
+            .filter_map(|(query, given)| bound.named_query_request(query, given))
             .collect()
     }
 
-    async fn read(
+    async fn read_panels(
         &self,
-        asking: &mut Asking<'_>,
+        asking: &mut QueryTransaction<'_>,
         options: &StoreOptions,
         state: &mut PollState,
     ) -> Snapshot {
-        let recoverer = asking.ask(NamedQuery::Recoverer, &[]).await.and_then(only);
-        let reconciliation = settlement::read(asking, options, &mut state.breaks).await;
-        let guesses = asking.bound.schema.mapping().guesses();
+        let recoverer = asking
+            .run_query(NamedQuery::Recoverer, &[])
+            .await
+            .and_then(expect_single_row);
+        let reconciliation =
+            settlement::read_settlement_reconciliation(asking, options, &mut state.breaks).await;
+        let guesses = asking.bound.schema.mapping().unconfirmed_settings_warning();
         Snapshot {
-            recoverer: asking.answer(recoverer),
-            reconciliation: asking.answer(reconciliation),
-            providers: asking.panel(NamedQuery::Providers, &self.providers).await,
-            offenders: asking.panel(NamedQuery::Offenders, &self.offenders).await,
-            changes: asking.panel(NamedQuery::Changes, &self.changes).await,
-            log: asking.panel(NamedQuery::Log, &self.log).await,
-            approvals: asking.panel(NamedQuery::Approvals, &self.approvals).await,
-            resumes: asking.panel(NamedQuery::Requests, &self.decisions).await,
-            escalated: asking.panel(NamedQuery::HandedOver, &self.page).await,
+            recoverer: asking.query_result_to_panel_value(recoverer),
+            reconciliation: asking.query_result_to_panel_value(reconciliation),
+            providers: asking
+                .run_panel_query(NamedQuery::Providers, &self.providers)
+                .await,
+            offenders: asking
+                .run_panel_query(NamedQuery::Offenders, &self.offenders)
+                .await,
+            changes: asking
+                .run_panel_query(NamedQuery::Changes, &self.changes)
+                .await,
+            log: asking.run_panel_query(NamedQuery::Log, &self.log).await,
+            approvals: asking
+                .run_panel_query(NamedQuery::Approvals, &self.approvals)
+                .await,
+            resumes: asking
+                .run_panel_query(NamedQuery::Requests, &self.decisions)
+                .await,
+            escalated: asking
+                .run_panel_query(NamedQuery::HandedOver, &self.page)
+                .await,
             remarks: guesses
                 .into_iter()
-                .chain(asking.bound.version.mismatch())
-                .chain(asking.bound.profile.replacement_warnings())
+                .chain(asking.bound.version.version_mismatch_message())
+                .chain(asking.bound.profile.unused_query_file_warnings())
                 .collect(),
             ..Snapshot::default()
         }

@@ -10,44 +10,49 @@ use std::time::Duration;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
-use super::act::cut_off::CutOff;
-use super::connect::{self, Asking, Bound, Standing};
-use super::known::KnownOperations;
-use super::options::{Lifetime, StoreOptions};
-use super::poll::{self, PollState, SharedState};
-use super::reading::{Ahead, Fit, Given, Plans, Reading, Request, Then};
-use super::rewinding::Rewound;
+use super::act::cut_off::InterruptedGuardedCall;
+use super::connect::{self, DatabaseInspection, InspectionStatus, QueryTransaction};
+use super::known::DiscoveredIdsByRecord;
+use super::options::{StoreClientKind, StoreOptions};
+use super::poll::{self, PollState, SharedPollingState};
+use super::reading::{
+    PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter, StatementRequest,
+    StatementSchemaMatch, TransactionAfterPrefetch,
+};
+use super::rewinding::SimulatedCrashState;
 use super::rows::Field;
-use super::{clock, locked};
-use guard::server::ServerFacts;
+use super::{lock_ignoring_poison, monotonic_now};
+use guard::server::DatabaseServerInfo;
 use mapping::named_query::NamedQuery;
-use monitor::snapshot::{Attention, Snapshot};
+use monitor::snapshot::{OperatorAttention, Snapshot};
 use monitor::store_error::StoreError;
 
-/// PostgreSQL behind the query contract. Connects when it is first asked, and again when it lost the server.
+/// The PostgreSQL store, through which all queries run. It connects on first use, and again after it loses the server.
 pub struct PgStore {
     pub(super) options: StoreOptions,
-    pub(super) shared_state: std::sync::Mutex<SharedState>,
-    pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
-    pub(super) background_connection: Mutex<Option<Reading>>,
-    pub(super) operations: std::sync::Mutex<KnownOperations>,
-    pub(super) rewound: std::sync::Mutex<Box<Rewound>>,
+    pub(super) shared_state: std::sync::Mutex<SharedPollingState>,
+    pub(super) cut_off: std::sync::Mutex<VecDeque<InterruptedGuardedCall>>,
+    pub(super) background_connection: Mutex<Option<ReadOnlyConnection>>,
+    pub(super) operations: std::sync::Mutex<DiscoveredIdsByRecord>,
+    pub(super) rewound: std::sync::Mutex<Box<SimulatedCrashState>>,
     /// Signals each change or acknowledgement that was sent from here.
     pub(super) writes: watch::Sender<()>,
-    /// Held during an inspection, so that tasks which need one at the same time share it.
+    /// The lock that is held while the database is inspected, so that tasks which need an inspection at the same time
+    /// share one.
     inspecting: Mutex<()>,
     /// How the last poll ended.
     polls: watch::Sender<Option<Result<(), StoreError>>>,
-    bound: std::sync::Mutex<Option<Known>>,
-    polling: Mutex<Option<(Reading, PollState)>>,
-    interactive_connection: Mutex<Option<Reading>>,
+    bound: std::sync::Mutex<Option<CachedInspection>>,
+    polling: Mutex<Option<(ReadOnlyConnection, PollState)>>,
+    interactive_connection: Mutex<Option<ReadOnlyConnection>>,
 }
 
-/// The cached result of the last inspection.
-struct Known {
+/// The cached result of the last inspection of the database's tables and privileges.
+struct CachedInspection {
     looked: Instant,
-    bound: Arc<Bound>,
-    /// Whether a poll has used this inspection. If so, a lost connection requires a new one.
+    bound: Arc<DatabaseInspection>,
+    /// Whether a poll has used this database inspection. If so, the database is inspected again after a lost
+    /// connection.
     used: bool,
 }
 
@@ -60,7 +65,7 @@ impl std::fmt::Debug for PgStore {
 }
 
 impl PgStore {
-    /// A store that has not connected yet: the screen can be drawn first.
+    /// Creates a store that has not connected yet, so that the screen can be drawn first.
     pub fn new(options: StoreOptions) -> Self {
         Self {
             options,
@@ -82,51 +87,55 @@ impl PgStore {
     ///
     /// # Errors
     /// The connection or the login fails, or the tables have no mapping.
-    pub async fn connect(&self) -> Result<ServerFacts, StoreError> {
-        Ok(Box::pin(self.inspect()).await?.facts.clone())
+    pub async fn connect(&self) -> Result<DatabaseServerInfo, StoreError> {
+        Ok(Box::pin(self.inspect_database()).await?.facts.clone())
     }
 
-    /// Returns the facts of the last inspection, and inspects the database if there was none.
-    pub async fn inspected(&self) -> Result<ServerFacts, StoreError> {
-        Ok(self.bound().await?.facts.clone())
+    /// Returns the server's version, role and environment from the last inspection, and inspects the database if there
+    /// was none.
+    pub async fn get_or_load_server_info(&self) -> Result<DatabaseServerInfo, StoreError> {
+        Ok(self.get_or_inspect_database().await?.facts.clone())
     }
 
-    /// What was learned on the last connect; `None` before the first.
-    pub fn facts(&self) -> Option<ServerFacts> {
-        let (_, bound) = self.known()?;
-        (bound.standing != Standing::Glanced).then(|| bound.facts.clone())
+    /// Returns the server's version, role and environment from the last inspection, or `None` before the first one.
+    pub fn cached_server_info(&self) -> Option<DatabaseServerInfo> {
+        let (_, bound) = self.cached_database_inspection()?;
+        (bound.standing != InspectionStatus::Glanced).then(|| bound.facts.clone())
     }
 
-    pub fn attention(&self) -> Attention {
-        locked(&self.shared_state).attention
+    pub fn user_attention_level(&self) -> OperatorAttention {
+        lock_ignoring_poison(&self.shared_state).attention
     }
 
-    /// Returns what it was before.
-    pub fn set_attention(&self, attention: Attention) -> Attention {
-        std::mem::replace(&mut locked(&self.shared_state).attention, attention)
+    /// Sets how closely the user is watching this database, and returns the previous level.
+    pub fn set_user_attention_level(&self, attention: OperatorAttention) -> OperatorAttention {
+        std::mem::replace(
+            &mut lock_ignoring_poison(&self.shared_state).attention,
+            attention,
+        )
     }
 
     /// Inspects the database again, and replaces the cached result on success.
-    pub(super) async fn inspect(&self) -> Result<Arc<Bound>, StoreError> {
+    pub(super) async fn inspect_database(&self) -> Result<Arc<DatabaseInspection>, StoreError> {
         let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
-        let look = async |reading: &mut Reading| {
-            let bound = connect::inspect(&self.options, reading).await;
+        let look = async |reading: &mut ReadOnlyConnection| {
+            let bound = connect::inspect_database_fully(&self.options, reading).await;
             // This inspection itself reports any statement that does not match the tables.
-            reading.fit = Fit::Fine;
+            reading.fit = StatementSchemaMatch::Fine;
             bound
         };
         let bound = self
-            .read(
+            .run_read_transaction(
                 &mut line,
-                Plans::AsNeeded,
+                QueryPlanCaching::AsNeeded,
                 time,
                 "inspecting the database",
-                connect::first_requests(),
+                connect::initial_inspection_queries(),
                 look,
             )
             .await;
         // A command goes on to read at once, so it keeps the connection.
-        if self.options.lifetime == Lifetime::Command
+        if self.options.lifetime == StoreClientKind::Command
             && let Ok(mut interactive_connection) = self.interactive_connection.try_lock()
             && interactive_connection.is_none()
         {
@@ -135,31 +144,33 @@ impl PgStore {
         if let Some(line) = line {
             line.close().await;
         }
-        Ok(self.learn(bound?))
+        Ok(self.cache_database_inspection(bound?))
     }
 
-    fn learn(&self, bound: Bound) -> Arc<Bound> {
+    fn cache_database_inspection(&self, bound: DatabaseInspection) -> Arc<DatabaseInspection> {
         let bound = Arc::new(bound);
-        *locked(&self.bound) = Some(Known {
-            looked: clock(),
+        *lock_ignoring_poison(&self.bound) = Some(CachedInspection {
+            looked: monotonic_now(),
             bound: Arc::clone(&bound),
             used: false,
         });
         bound
     }
 
-    /// Returns the cached inspection and its time.
-    pub(super) fn known(&self) -> Option<(Instant, Arc<Bound>)> {
-        locked(&self.bound)
+    /// Returns the cached inspection of the database, and the time at which it was made.
+    pub(super) fn cached_database_inspection(&self) -> Option<(Instant, Arc<DatabaseInspection>)> {
+        lock_ignoring_poison(&self.bound)
             .as_ref()
             .map(|known| (known.looked, Arc::clone(&known.bound)))
     }
 
     /// Returns the cached inspection, or inspects the database if there is none.
-    pub(super) async fn bound(&self) -> Result<Arc<Bound>, StoreError> {
+    pub(super) async fn get_or_inspect_database(
+        &self,
+    ) -> Result<Arc<DatabaseInspection>, StoreError> {
         let inspected = || {
-            let (_, bound) = self.known()?;
-            (bound.standing != Standing::Glanced).then_some(bound)
+            let (_, bound) = self.cached_database_inspection()?;
+            (bound.standing != InspectionStatus::Glanced).then_some(bound)
         };
         if let Some(bound) = inspected() {
             return Ok(bound);
@@ -167,24 +178,32 @@ impl PgStore {
         let _inspecting = self.inspecting.lock().await;
         match inspected() {
             Some(bound) => Ok(bound),
-            None => Box::pin(self.inspect()).await,
+            None => Box::pin(self.inspect_database()).await,
         }
     }
 
     /// Returns the inspection for a new polling connection. Tables, privileges and even the server
     /// may have changed after a lost connection, so a cached inspection is reused only if no poll
     /// has used it.
-    async fn bound_anew(&self, line: &mut Reading) -> Result<Arc<Bound>, StoreError> {
-        if let Some(known) = locked(&self.bound).as_ref().filter(|known| !known.used) {
+    async fn inspection_for_new_connection(
+        &self,
+        line: &mut ReadOnlyConnection,
+    ) -> Result<Arc<DatabaseInspection>, StoreError> {
+        if let Some(known) = lock_ignoring_poison(&self.bound)
+            .as_ref()
+            .filter(|known| !known.used)
+        {
             return Ok(Arc::clone(&known.bound));
         }
-        let look = async |reading: &mut Reading| connect::glance(&self.options, reading).await;
-        Ok(self.learn(
-            line.read(
+        let look = async |reading: &mut ReadOnlyConnection| {
+            connect::inspect_database_quickly(&self.options, reading).await
+        };
+        Ok(self.cache_database_inspection(
+            line.run_in_transaction(
                 &self.options,
                 self.options.connect_within,
                 "inspecting the database",
-                connect::first_requests(),
+                connect::initial_inspection_queries(),
                 look,
             )
             .await?,
@@ -194,45 +213,52 @@ impl PgStore {
     /// Returns the connection if it can be kept. After a statement no longer matches the tables,
     /// the next query inspects the database again and reports what is wrong. This happens at most
     /// every few seconds.
-    fn kept(&self, line: Reading) -> Option<Reading> {
-        let mut known = locked(&self.bound);
-        let is_old =
-            |known: &Known| clock().duration_since(known.looked) >= self.options.look_again;
-        if line.fit == Fit::InDoubt && known.as_ref().is_none_or(is_old) {
+    fn keep_connection_if_usable(&self, line: ReadOnlyConnection) -> Option<ReadOnlyConnection> {
+        let mut known = lock_ignoring_poison(&self.bound);
+        let is_old = |known: &CachedInspection| {
+            monotonic_now().duration_since(known.looked) >= self.options.look_again
+        };
+        if line.fit == StatementSchemaMatch::InDoubt && known.as_ref().is_none_or(is_old) {
             *known = None;
             return None;
         }
-        line.lost().is_ok().then_some(line)
+        line.ensure_not_lost().is_ok().then_some(line)
     }
 
-    /// Polls once: one read-only transaction.
+    /// Polls the database once, in one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        self.poll_rows(poll::Rows::FirstPage).await
+        self.poll_and_publish_status(poll::PollRowLimit::FirstPage)
+            .await
     }
 
-    /// Polls once, and lists every stuck and unknown record. It may take as long as an audit.
+    /// Polls the database once, and lists every stuck and unknown record. It may take as long as a check of a rule
+    /// against all rows.
     pub async fn poll_all_rows(&self) -> Result<Snapshot, StoreError> {
-        self.poll_rows(poll::Rows::All).await
+        self.poll_and_publish_status(poll::PollRowLimit::All).await
     }
 
-    async fn poll_rows(&self, rows: poll::Rows) -> Result<Snapshot, StoreError> {
-        let polled = self.poll_on_own_line(rows).await;
+    async fn poll_and_publish_status(
+        &self,
+        rows: poll::PollRowLimit,
+    ) -> Result<Snapshot, StoreError> {
+        let polled = self.poll_on_dedicated_connection(rows).await;
         self.polls
             .send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
         polled
     }
 
-    /// Ends as soon as the polls get an answer.
-    pub fn answered(&self) -> impl Future<Output = ()> {
-        self.last_poll(|last| last.as_ref().ok().copied())
+    /// Waits until the latest poll is a successful one.
+    pub fn wait_for_successful_poll(&self) -> impl Future<Output = ()> {
+        self.wait_for_poll_result(|last| last.as_ref().ok().copied())
     }
 
-    /// Ends as soon as the polls get none, for work that must not wait for such a database.
-    pub fn failure(&self) -> impl Future<Output = StoreError> {
-        self.last_poll(|last| last.clone().err())
+    /// Waits until the latest poll is a failed one, and returns its error. It serves work that must not wait for an
+    /// unresponsive database.
+    pub fn wait_for_failed_poll(&self) -> impl Future<Output = StoreError> {
+        self.wait_for_poll_result(|last| last.clone().err())
     }
 
-    async fn last_poll<T>(&self, wanted: fn(&Result<(), StoreError>) -> Option<T>) -> T {
+    async fn wait_for_poll_result<T>(&self, wanted: fn(&Result<(), StoreError>) -> Option<T>) -> T {
         let mut polls = self.polls.subscribe();
         loop {
             if let Some(found) = polls.borrow_and_update().as_ref().and_then(wanted) {
@@ -243,28 +269,32 @@ impl PgStore {
         }
     }
 
-    async fn poll_on_own_line(&self, rows: poll::Rows) -> Result<Snapshot, StoreError> {
+    async fn poll_on_dedicated_connection(
+        &self,
+        rows: poll::PollRowLimit,
+    ) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
-        let (mut line, mut state, bound) =
-            if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
-                (line, state, bound)
-            } else {
-                let mut line = Reading::open(&self.options, Plans::Kept).await?;
-                let bound = self.bound_anew(&mut line).await?;
-                locked(&self.shared_state).begin_again();
-                (line, PollState::default(), bound)
-            };
-        if let Some(known) = locked(&self.bound).as_mut() {
+        let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) =
+            polling.take().zip(self.cached_database_inspection())
+        {
+            (line, state, bound)
+        } else {
+            let mut line = ReadOnlyConnection::open(&self.options, QueryPlanCaching::Kept).await?;
+            let bound = self.inspection_for_new_connection(&mut line).await?;
+            lock_ignoring_poison(&self.shared_state).reset_server_caches();
+            (line, PollState::default(), bound)
+        };
+        if let Some(known) = lock_ignoring_poison(&self.bound).as_mut() {
             known.used = true;
         }
-        let start = poll::Start::new(&self.options, &state, &self.shared_state, rows);
-        let ahead = start.requests(&bound);
-        let work = async |reading: &mut Reading| {
-            Ok(Box::pin(poll::poll(
+        let start = poll::PollInputs::new(&self.options, &state, &self.shared_state, rows);
+        let ahead = start.initial_poll_queries(&bound);
+        let work = async |reading: &mut ReadOnlyConnection| {
+            Ok(Box::pin(poll::run_poll_queries(
                 &self.options,
                 &mut state,
                 &self.shared_state,
-                &mut Asking {
+                &mut QueryTransaction {
                     bound: &bound,
                     reading,
                 },
@@ -273,99 +303,108 @@ impl PgStore {
             .await)
         };
         let timeout = match rows {
-            poll::Rows::FirstPage => self.options.poll_within,
-            poll::Rows::All => self.options.audit_within,
+            poll::PollRowLimit::FirstPage => self.options.poll_within,
+            poll::PollRowLimit::All => self.options.audit_within,
         };
         let polled = line
-            .read(&self.options, timeout, "polling", ahead, work)
+            .run_in_transaction(&self.options, timeout, "polling", ahead, work)
             .await;
-        *polling = self.kept(line).map(|line| (line, state));
+        *polling = self
+            .keep_connection_if_usable(line)
+            .map(|line| (line, state));
         polled
     }
 
-    /// Reads on the kept connection, or on a new one. If the server has no free connection, the
-    /// polling connection is borrowed.
-    pub(super) async fn read<T>(
+    /// Runs a read on the connection in `kept`, or on a new one. If the server has no free connection, the polling
+    /// connection is borrowed.
+    pub(super) async fn run_read_transaction<T>(
         &self,
-        kept: &mut Option<Reading>,
-        plans: Plans,
+        kept: &mut Option<ReadOnlyConnection>,
+        plans: QueryPlanCaching,
         time: Duration,
         what: &str,
-        ahead: Ahead,
-        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+        ahead: PrefetchRequests,
+        work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let opened = if let Some(line) = kept.take() {
             Ok(line)
         } else {
-            Reading::open(&self.options, plans).await
+            ReadOnlyConnection::open(&self.options, plans).await
         };
         match opened {
             Ok(mut line) => {
-                let read = line.read(&self.options, time, what, ahead, work).await;
-                *kept = self.kept(line);
+                let read = line
+                    .run_in_transaction(&self.options, time, what, ahead, work)
+                    .await;
+                *kept = self.keep_connection_if_usable(line);
                 read
             }
             Err(why @ StoreError::Unreachable { .. }) => self
-                .between_polls(time, what, work)
+                .read_on_polling_connection(time, what, work)
                 .await
                 .unwrap_or(Err(why)),
             Err(why) => Err(why),
         }
     }
 
-    /// Reads on the connection of the polls; `None` while they have none.
-    pub(super) async fn between_polls<T>(
+    /// Runs a read on the polling connection. Returns `None` while there is no such connection.
+    pub(super) async fn read_on_polling_connection<T>(
         &self,
         time: Duration,
         what: &str,
-        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+        work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Option<Result<T, StoreError>> {
         let mut polling = self.polling.lock().await;
         let (mut line, state) = polling.take()?;
         let read = line
-            .read(&self.options, time, what, Ahead::default(), work)
+            .run_in_transaction(&self.options, time, what, PrefetchRequests::default(), work)
             .await;
-        *polling = self.kept(line).map(|line| (line, state));
+        *polling = self
+            .keep_connection_if_usable(line)
+            .map(|line| (line, state));
         Some(read)
     }
 
     /// Runs a read that the user requested.
-    pub async fn read_interactive<T>(
+    pub async fn run_interactive_read<T>(
         &self,
         time: Duration,
         what: &str,
-        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+        work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        self.read_interactive_with(time, what, Ahead::default(), work)
+        self.read_interactive_with_prefetch(time, what, PrefetchRequests::default(), work)
             .await
     }
 
-    /// Reads for a person, and sends `ahead` with the start of the transaction. A connection that
-    /// has died since its last use is replaced.
-    pub(super) async fn read_interactive_with<T>(
+    /// Runs a read that the user requested, and sends `ahead` with the start of the transaction. A connection that has
+    /// died since its last use is replaced.
+    pub(super) async fn read_interactive_with_prefetch<T>(
         &self,
         time: Duration,
         what: &str,
-        ahead: Ahead,
-        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+        ahead: PrefetchRequests,
+        work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let mut interactive_connection = self.interactive_connection.lock().await;
         if let Some(mut line) = interactive_connection.take()
             && line.is_alive().await
         {
-            match line.begin(&self.options, time, what, &ahead).await {
+            match line
+                .begin_with_deadline(&self.options, time, what, &ahead)
+                .await
+            {
                 Ok(()) => {
-                    let read = line.finish(&self.options, what, work).await;
-                    *interactive_connection = self.kept(line);
+                    let read = line.run_and_commit(&self.options, what, work).await;
+                    *interactive_connection = self.keep_connection_if_usable(line);
                     return read;
                 }
                 Err(StoreError::Unreachable { .. }) => {}
                 Err(why) => return Err(why),
             }
         }
-        Box::pin(self.read(
+        Box::pin(self.run_read_transaction(
             &mut interactive_connection,
-            Plans::AsNeeded,
+            QueryPlanCaching::AsNeeded,
             time,
             what,
             ahead,
@@ -375,29 +414,31 @@ impl PgStore {
     }
 
     /// Runs one interactive query. Returns its rows and the database's time.
-    pub(super) async fn ask<T: Field>(
+    pub(super) async fn run_interactive_query<T: Field>(
         &self,
         query: NamedQuery,
-        given: &[Given],
-    ) -> Result<Rows<T>, StoreError> {
-        let bound = self.bound().await?;
-        let checked = bound.profile.query(query)?;
-        let time = if query.is_long() {
+        given: &[SqlParameter],
+    ) -> Result<RowsWithDatabaseTime<T>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let checked = bound.profile.query_statement(query)?;
+        let time = if query.needs_long_timeout() {
             self.options.audit_within
         } else {
             self.options.read_within
         };
-        let request = Request::rows(checked, given);
-        let ahead = Ahead::new([request.clone()], Then::Commit);
-        let ask = async |reading: &mut Reading| Ok((reading.fetch(&request).await?, reading.now));
-        self.read_interactive_with(time, query.as_str(), ahead, ask)
+        let request = StatementRequest::fetch_rows(checked, given);
+        let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit);
+        let ask = async |reading: &mut ReadOnlyConnection| {
+            Ok((reading.fetch(&request).await?, reading.now))
+        };
+        self.read_interactive_with_prefetch(time, query.as_str(), ahead, ask)
             .await
     }
 
-    /// Changes whenever a change or an acknowledgement is sent through this store.
+    /// Returns a receiver that is notified whenever a change or an acknowledgement is sent through this store.
     pub fn watch_writes(&self) -> watch::Receiver<()> {
         self.writes.subscribe()
     }
 }
 
-type Rows<T> = (Vec<T>, payments::time::Instant);
+type RowsWithDatabaseTime<T> = (Vec<T>, payments::time::Instant);

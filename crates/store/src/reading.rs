@@ -17,31 +17,33 @@ use sqlx::postgres::PgRow;
 use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _, TypeInfo as _};
 use tokio::time::Instant;
 
-use super::error::{does_not_fit, is_about_another_server, is_lost, meaning, sqlstate, with_grant};
-use super::options::{APPLICATION, StoreOptions};
-use super::rows::{Field, Reader};
-use super::{clock, operator_role, vouched};
-use mapping::database::Columns;
+use super::error::{
+    add_grant_advice, convert_sqlx_error, is_connection_lost, is_schema_mismatch,
+    is_shard_connection_error, sqlstate,
+};
+use super::options::{CONSOLE_APPLICATION_NAME, StoreOptions};
+use super::rows::{Field, ResultRowReader};
+use super::{monotonic_now, operator_role, trusted_statement_sql};
+use mapping::database::ResultColumnTypes;
 use mapping::statement::Checked;
-use mapping::{Planning, built_in};
+use mapping::{PlanCacheMode, built_in};
 use monitor::store_error::StoreError;
 use payments::fault::step;
-use pgconnect::Pooling;
+use pgconnect::ConnectionPoolingMode;
 use pgconnect::Session;
-use prefetch::Fetched;
-pub use request::Given;
-use request::RequestKind;
-pub(super) use request::{Ahead, Request, Then};
-use script::Prepared;
+use prefetch::PrefetchedResult;
+pub use request::SqlParameter;
+use request::StatementExecutionMode;
+pub(super) use request::{PrefetchRequests, StatementRequest, TransactionAfterPrefetch};
+use script::PreparedStatements;
 
-const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
+const BEGIN_READ_ONLY_SQL: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
-/// Always the first statement. The settings last as long as the transaction. A server that can (14
-/// on Linux) stops a statement whose console has gone. A record's version is a hash over its row as
-/// text, so how text is written is set here as it is in `unstuck.service_version`. Citus has no
-/// plan without values for a query to several shards; what it copies from them to one server is
-/// kept small.
-const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, \
+/// The first statement of every read transaction. Its settings last as long as the transaction. A server that can do so
+/// (PostgreSQL 14 on Linux) stops a statement whose console has disconnected. A record's version is a hash over its row
+/// as text, so text output is configured here as it is in `unstuck.service_version`. Citus cannot plan a query to
+/// several shards without parameter values, and the data that it copies from them to one server is kept small.
+const TRANSACTION_SETTINGS_SQL: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, \
     pg_catalog.set_config('statement_timeout', $1, true), \
     pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), \
     pg_catalog.set_config('lock_timeout', '100ms', true), \
@@ -56,57 +58,64 @@ const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now()
     CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL \
         THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END";
 
-const TIME_LEFT: &str = "SELECT pg_catalog.set_config('statement_timeout', $1, true)";
+const SET_STATEMENT_TIMEOUT_SQL: &str =
+    "SELECT pg_catalog.set_config('statement_timeout', $1, true)";
 
 /// Finds the sessions that hold or wait for a lock that blocks readers. Tables that the statement
 /// `$1` names come first.
-const LOCKER: &str = include_str!("locker.sql");
+const BLOCKING_SESSIONS_SQL: &str = include_str!("locker.sql");
 
-const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
+const CANCEL_BACKEND_SQL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 
-/// Whether the statements still fit the tables.
+/// Whether the SQL statements still match the database's tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Fit {
+pub(super) enum StatementSchemaMatch {
     Fine,
-    /// The server rejected a statement because of an object that it names.
+    /// The server rejected a statement because of a table, column or other object that the statement names.
     InDoubt,
 }
 
-/// When the server plans a statement.
+/// Whether the server keeps a statement's query plan, or plans it as needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Plans {
-    /// Once: planning polls and rules anew costs as much as running them.
+pub(super) enum QueryPlanCaching {
+    /// The server plans each statement once and keeps the plan, because planning polls and rules again costs as much as
+    /// running them.
     Kept,
     AsNeeded,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Transaction {
+enum ReadTransactionState {
     None,
     Open,
 }
 
 /// Opens a connection of the console.
-pub(super) async fn open(options: &StoreOptions) -> Result<Session, StoreError> {
-    let mut session = step("connect", "", options.open(APPLICATION)).await?;
-    if options.pooling == Pooling::Transaction {
-        session.pooling = Pooling::Transaction;
+pub(super) async fn open_console_session(options: &StoreOptions) -> Result<Session, StoreError> {
+    let mut session = step(
+        "connect",
+        "",
+        options.open_session(CONSOLE_APPLICATION_NAME),
+    )
+    .await?;
+    if options.pooling == ConnectionPoolingMode::Transaction {
+        session.pooling = ConnectionPoolingMode::Transaction;
     }
     Ok(session)
 }
 
 /// The time after the deadline at which we stop waiting. The server's own timeout comes first, so
 /// ours is for a server that does not answer at all.
-const GRACE: Duration = Duration::from_millis(500);
+const DEADLINE_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 /// How far the statement timeout may exceed the remaining time before it is set again.
-const SLACK: Duration = Duration::from_millis(300);
+const STATEMENT_TIMEOUT_SLACK: Duration = Duration::from_millis(300);
 
 /// The time after its last use for which a connection is assumed to be alive.
-const TRUSTED_FOR: Duration = Duration::from_secs(2);
+const ASSUMED_ALIVE_DURATION: Duration = Duration::from_secs(2);
 
 /// A connection that only reads, and its running transaction.
-pub struct Reading {
+pub struct ReadOnlyConnection {
     session: Session,
     /// The server process behind the transaction; a pooler changes it.
     pid: Option<i32>,
@@ -115,54 +124,61 @@ pub struct Reading {
     limit: Duration,
     /// The database's clock when the transaction began.
     pub now: payments::time::Instant,
-    /// How many statements were sent.
+    /// The number of statements that were sent in this transaction.
     pub(super) asked: u32,
-    pub(super) fit: Fit,
-    /// The time that the queries took whose results were returned so far. Where the server measured
-    /// it, it excludes the network.
+    pub(super) fit: StatementSchemaMatch,
+    /// The total time of the queries whose results have been returned so far. Where the server measured it, it excludes
+    /// the network.
     pub(super) spent: Duration,
-    plans: Plans,
+    plans: QueryPlanCaching,
     lost: Option<StoreError>,
-    transaction: Transaction,
-    prepared: Prepared,
-    /// The results that were fetched ahead and not asked for yet.
-    fetched: VecDeque<Fetched>,
-    /// The end of the last transaction.
+    transaction: ReadTransactionState,
+    prepared: PreparedStatements,
+    /// The prefetched query results that have not been used yet.
+    fetched: VecDeque<PrefetchedResult>,
+    /// The time at which the last transaction ended.
     used_at: Instant,
 }
 
-impl Reading {
-    pub(super) async fn open(options: &StoreOptions, plans: Plans) -> Result<Self, StoreError> {
+impl ReadOnlyConnection {
+    pub(super) async fn open(
+        options: &StoreOptions,
+        plans: QueryPlanCaching,
+    ) -> Result<Self, StoreError> {
         let mapping = options
             .mapping
             .as_deref()
-            .unwrap_or_else(|| built_in::mapping());
+            .unwrap_or_else(|| built_in::reference_mapping());
         let plans = match mapping.plans {
-            Planning::Kept => plans,
-            Planning::AsNeeded => Plans::AsNeeded,
+            PlanCacheMode::Kept => plans,
+            PlanCacheMode::AsNeeded => QueryPlanCaching::AsNeeded,
         };
-        let (session, limit, now) = (open(options).await?, Duration::ZERO, DateTime::UNIX_EPOCH);
+        let (session, limit, now) = (
+            open_console_session(options).await?,
+            Duration::ZERO,
+            DateTime::UNIX_EPOCH,
+        );
         Ok(Self {
             session,
             pid: None,
-            deadline: clock(),
+            deadline: monotonic_now(),
             limit,
             now,
             asked: 0,
-            fit: Fit::Fine,
+            fit: StatementSchemaMatch::Fine,
             spent: Duration::ZERO,
             plans,
             lost: None,
-            transaction: Transaction::None,
-            prepared: Prepared::default(),
+            transaction: ReadTransactionState::None,
+            prepared: PreparedStatements::default(),
             fetched: VecDeque::new(),
-            used_at: clock(),
+            used_at: monotonic_now(),
         })
     }
 
     /// Whether the server still answers. A connection that was used a moment ago is not tested.
     pub(super) async fn is_alive(&mut self) -> bool {
-        if clock().duration_since(self.used_at) < TRUSTED_FOR {
+        if monotonic_now().duration_since(self.used_at) < ASSUMED_ALIVE_DURATION {
             return true;
         }
         let asking = self.session.connection.execute("SELECT 1");
@@ -183,84 +199,87 @@ impl Reading {
 
     /// Runs `work` in one read-only transaction within `time`. The requests in `ahead` are sent with
     /// the start of the transaction.
-    pub(super) async fn read<T>(
+    pub(super) async fn run_in_transaction<T>(
         &mut self,
         options: &StoreOptions,
         time: Duration,
         what: &str,
-        ahead: Ahead,
+        ahead: PrefetchRequests,
         work: impl AsyncFnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        self.begin(options, time, what, &ahead).await?;
-        self.finish(options, what, work).await
+        self.begin_with_deadline(options, time, what, &ahead)
+            .await?;
+        self.run_and_commit(options, what, work).await
     }
 
     /// Starts a transaction that has to end within `time`.
-    pub(super) async fn begin(
+    pub(super) async fn begin_with_deadline(
         &mut self,
         options: &StoreOptions,
         time: Duration,
         what: &str,
-        ahead: &Ahead,
+        ahead: &PrefetchRequests,
     ) -> Result<(), StoreError> {
-        self.deadline = clock() + time;
+        self.deadline = monotonic_now() + time;
         self.asked = 0;
-        self.fit = Fit::Fine;
-        self.pid = self.keeps_statements().then_some(self.session.pid);
-        let patience = self.deadline + GRACE;
-        let ahead = Ahead::new(ahead.requests.iter().cloned(), ahead.then);
+        self.fit = StatementSchemaMatch::Fine;
+        self.pid = self.keeps_prepared_statements().then_some(self.session.pid);
+        let patience = self.deadline + DEADLINE_GRACE_PERIOD;
+        let ahead = PrefetchRequests::new(ahead.requests.iter().cloned(), ahead.then);
         let starting = async {
             self.prefetch(ahead).await;
             if self.fetched.is_empty() {
-                self.start(what).await?;
+                self.ensure_transaction_open(what).await?;
             }
-            self.lost()
+            self.ensure_not_lost()
         };
         match tokio::time::timeout_at(patience, starting).await {
             Ok(started) => started,
-            Err(_) => Err(self.give_up(options, what).await),
+            Err(_) => Err(self.cancel_and_mark_lost(options, what).await),
         }
     }
 
-    /// Runs `work` in the transaction that was begun, and ends it.
-    pub(super) async fn finish<T>(
+    /// Runs `work` in the read-only transaction that is already open, and commits it.
+    pub(super) async fn run_and_commit<T>(
         &mut self,
         options: &StoreOptions,
         what: &str,
         work: impl AsyncFnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let patience = self.deadline + GRACE;
+        let patience = self.deadline + DEADLINE_GRACE_PERIOD;
         let working = async {
             let result = work(self).await;
             self.fetched.clear();
-            self.lost()?;
-            if std::mem::replace(&mut self.transaction, Transaction::None) == Transaction::Open {
+            self.ensure_not_lost()?;
+            if std::mem::replace(&mut self.transaction, ReadTransactionState::None)
+                == ReadTransactionState::Open
+            {
                 let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
-                ended.map_err(|error| self.lose(&error, what))?;
+                ended.map_err(|error| self.mark_connection_lost(&error, what))?;
             }
             self.session.connection.shrink_buffers();
-            self.used_at = clock();
+            self.used_at = monotonic_now();
             result
         };
         match tokio::time::timeout_at(patience, working).await {
             Ok(result) => result,
-            Err(_) => Err(self.give_up(options, what).await),
+            Err(_) => Err(self.cancel_and_mark_lost(options, what).await),
         }
     }
 
     /// Cancels the statement of a server that has stopped answering, and marks the connection as lost.
-    async fn give_up(&mut self, options: &StoreOptions, what: &str) -> StoreError {
-        self.stop(options).await;
+    async fn cancel_and_mark_lost(&mut self, options: &StoreOptions, what: &str) -> StoreError {
+        self.cancel_running_statement(options).await;
         let what = format!("{what}: the server did not respond");
         self.lost.insert(StoreError::TimedOut { what }).clone()
     }
 
     /// Cancels our running statement from a second connection.
-    async fn stop(&self, options: &StoreOptions) {
+    async fn cancel_running_statement(&self, options: &StoreOptions) {
         let Some(pid) = self.pid else { return };
         let cancelling = async {
-            let mut other = options.open(APPLICATION).await?;
-            let cancel = sqlx::query(CANCEL)
+            let mut other = options.open_session(CONSOLE_APPLICATION_NAME).await?;
+            let cancel = sqlx::query(CANCEL_BACKEND_SQL)
                 .persistent(false)
                 .bind(pid)
                 .execute(&mut other.connection)
@@ -268,7 +287,7 @@ impl Reading {
             other.close().await;
             cancel
                 .map(drop)
-                .map_err(|error| meaning(&error, "cancelling"))
+                .map_err(|error| convert_sqlx_error(&error, "cancelling"))
         };
         let cancelled = step(
             "cancel",
@@ -285,23 +304,23 @@ impl Reading {
 
     /// Returns the first statement of a transaction. One statement gets two thirds of the time, so that
     /// a slow one leaves some to the others.
-    fn settings(&mut self) -> Request {
-        self.limit = left(self.deadline).mul_f64(2.0 / 3.0);
-        let plans = if self.plans == Plans::Kept {
+    fn transaction_settings_request(&mut self) -> StatementRequest {
+        self.limit = time_until_deadline(self.deadline).mul_f64(2.0 / 3.0);
+        let plans = if self.plans == QueryPlanCaching::Kept {
             "force_generic_plan"
         } else {
             "auto"
         };
-        Request::own(
-            FIRST,
+        StatementRequest::catalogue_query(
+            TRANSACTION_SETTINGS_SQL,
             &[
-                Given::Text(limit(self.limit)),
-                Given::Text(plans.to_owned()),
+                SqlParameter::Text(format_timeout_setting(self.limit)),
+                SqlParameter::Text(plans.to_owned()),
             ],
         )
     }
 
-    fn take_settings(&mut self, row: Option<&PgRow>) -> Result<(), sqlx::Error> {
+    fn store_pid_and_server_time(&mut self, row: Option<&PgRow>) -> Result<(), sqlx::Error> {
         let row = row.ok_or(sqlx::Error::RowNotFound)?;
         self.asked = self.asked.saturating_add(1);
         self.pid = row.try_get("pid")?;
@@ -310,114 +329,134 @@ impl Reading {
     }
 
     /// Starts a transaction, unless one is open.
-    async fn start(&mut self, what: &str) -> Result<(), StoreError> {
-        self.lost()?;
-        if self.transaction == Transaction::Open {
+    async fn ensure_transaction_open(&mut self, what: &str) -> Result<(), StoreError> {
+        self.ensure_not_lost()?;
+        if self.transaction == ReadTransactionState::Open {
             return Ok(());
         }
-        if self.keeps_statements() {
-            self.send_some(&mut VecDeque::new(), Then::Continue).await;
-            return self.lost();
+        if self.keeps_prepared_statements() {
+            self.send_next_batch(&mut VecDeque::new(), TransactionAfterPrefetch::Continue)
+                .await;
+            return self.ensure_not_lost();
         }
-        self.start_alone(what).await
+        self.begin_unbatched_transaction(what).await
     }
 
-    /// Starts a transaction without a batch.
-    async fn start_alone(&mut self, what: &str) -> Result<(), StoreError> {
+    /// Starts a read-only transaction with separate statements instead of one batched message.
+    async fn begin_unbatched_transaction(&mut self, what: &str) -> Result<(), StoreError> {
         self.pid = None;
         let starting = async {
-            step("begin", "reading", self.session.connection.execute(BEGIN)).await?;
-            self.transaction = Transaction::Open;
-            let settings = self.settings();
-            let rows = self.send_alone(&settings.checked, &settings).await?;
-            self.take_settings(rows.first())
+            step(
+                "begin",
+                "reading",
+                self.session.connection.execute(BEGIN_READ_ONLY_SQL),
+            )
+            .await?;
+            self.transaction = ReadTransactionState::Open;
+            let settings = self.transaction_settings_request();
+            let rows = self
+                .send_single_statement(&settings.checked, &settings)
+                .await?;
+            self.store_pid_and_server_time(rows.first())
         };
-        starting.await.map_err(|error| self.lose(&error, what))
+        starting
+            .await
+            .map_err(|error| self.mark_connection_lost(&error, what))
     }
 
     /// Ends a transaction that a failure has broken.
     async fn roll_back(&mut self, what: &str) {
-        self.transaction = Transaction::None;
+        self.transaction = ReadTransactionState::None;
         if let Err(error) = step("undo", what, self.session.connection.execute("ROLLBACK")).await {
-            self.lose(&error, what);
+            self.mark_connection_lost(&error, what);
         }
     }
 
-    fn keeps_statements(&self) -> bool {
-        self.session.pooling == Pooling::Session
+    fn keeps_prepared_statements(&self) -> bool {
+        self.session.pooling == ConnectionPoolingMode::Session
     }
 
-    /// An error when the connection went away: nothing more can be asked.
-    pub(super) fn lost(&self) -> Result<(), StoreError> {
+    /// Returns an error if the connection was lost, in which case no more queries can be sent.
+    pub(super) fn ensure_not_lost(&self) -> Result<(), StoreError> {
         self.lost.clone().map_or(Ok(()), Err)
     }
 
     /// Runs one query. A failure affects only this query, unless the connection was lost.
     ///
     /// One unreadable row fails the whole result, because an incomplete list would look complete.
-    pub async fn ask<T: Field>(
+    pub async fn run_query<T: Field>(
         &mut self,
         checked: &Checked,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
-        self.fetch(&Request::rows(checked, given)).await
+        self.fetch(&StatementRequest::fetch_rows(checked, given))
+            .await
     }
 
-    /// Returns the rows of a request, and sends it unless it was sent ahead.
+    /// Returns the rows of a statement, and sends the statement unless its result was prefetched.
     pub(super) async fn fetch<T: Field>(
         &mut self,
-        request: &Request,
+        request: &StatementRequest,
     ) -> Result<Vec<T>, StoreError> {
-        let rows = match self.take_fetched(request) {
+        let rows = match self.take_prefetched_result(request) {
             Some(rows) => rows?,
-            None => self.send(request).await?,
+            None => self.send_request(request).await?,
         };
         let what = request.checked.file();
         rows.iter()
-            .map(|row| Reader::new(what, row).nth(0))
+            .map(|row| ResultRowReader::new(what, row).get_by_position(0))
             .collect()
     }
 
-    async fn send(&mut self, request: &Request) -> Result<Vec<PgRow>, StoreError> {
-        self.prefetch(Ahead::new([request.clone()], Then::Continue))
-            .await;
-        if let Some(rows) = self.take_fetched(request) {
+    async fn send_request(&mut self, request: &StatementRequest) -> Result<Vec<PgRow>, StoreError> {
+        self.prefetch(PrefetchRequests::new(
+            [request.clone()],
+            TransactionAfterPrefetch::Continue,
+        ))
+        .await;
+        if let Some(rows) = self.take_prefetched_result(request) {
             return rows;
         }
         let checked = match request.wanted {
-            RequestKind::Rows => request.checked.clone(),
-            RequestKind::Plan => request.checked.explained(),
-            RequestKind::Validity => {
-                return self.describe(&request.checked).await.map(|_| Vec::new());
+            StatementExecutionMode::Rows => request.checked.clone(),
+            StatementExecutionMode::Plan => request.checked.to_explain_statement(),
+            StatementExecutionMode::Validity => {
+                return self
+                    .describe_columns(&request.checked)
+                    .await
+                    .map(|_| Vec::new());
             }
         };
-        self.ready(checked.file()).await?;
+        self.apply_statement_deadline(checked.file()).await?;
         self.asked = self.asked.saturating_add(1);
-        let began = clock();
-        let rows = self.send_alone(&checked, request).await;
-        self.spent = self.spent.saturating_add(clock().duration_since(began));
+        let began = monotonic_now();
+        let rows = self.send_single_statement(&checked, request).await;
+        self.spent = self
+            .spent
+            .saturating_add(monotonic_now().duration_since(began));
         match rows {
             Ok(rows) => Ok(rows),
-            Err(error) => Err(self.undo(&error, &checked).await),
+            Err(error) => Err(self.roll_back_and_explain_error(&error, &checked).await),
         }
     }
 
     /// Sends one statement with bound parameters, which takes two round trips unless it is prepared.
-    async fn send_alone(
+    async fn send_single_statement(
         &mut self,
         checked: &Checked,
-        request: &Request,
+        request: &StatementRequest,
     ) -> Result<Vec<PgRow>, sqlx::Error> {
-        let mut query = sqlx::query(vouched(checked))
-            .persistent(request.wanted == RequestKind::Rows && self.keeps_statements());
+        let mut query = sqlx::query(trusted_statement_sql(checked)).persistent(
+            request.wanted == StatementExecutionMode::Rows && self.keeps_prepared_statements(),
+        );
         for given in &request.given {
             query = match given {
-                Given::Int(number) => query.bind(number),
-                Given::Text(text) => query.bind(text),
-                Given::Texts(texts) => query.bind(texts),
-                Given::At(instant) => query.bind(instant),
-                Given::Json(document) => query.bind(sqlx::types::Json(document)),
-                Given::Null => query.bind(None::<String>),
+                SqlParameter::Int(number) => query.bind(number),
+                SqlParameter::Text(text) => query.bind(text),
+                SqlParameter::Texts(texts) => query.bind(texts),
+                SqlParameter::At(instant) => query.bind(instant),
+                SqlParameter::Json(document) => query.bind(sqlx::types::Json(document)),
+                SqlParameter::Null => query.bind(None::<String>),
             };
         }
         step(
@@ -428,48 +467,58 @@ impl Reading {
         .await
     }
 
-    /// Asks the server about itself, with a statement that is a literal of ours.
-    pub async fn own<T: Field>(
+    /// Runs a query about the server itself, whose SQL is a string literal of this program.
+    pub async fn query_catalogue<T: Field>(
         &mut self,
         sql: &'static str,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
-        self.fetch(&Request::own(sql, given)).await
+        self.fetch(&StatementRequest::catalogue_query(sql, given))
+            .await
     }
 
     /// Lets the server plan a query, which resolves every name in it and checks our privileges on
     /// each table.
-    pub(super) async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
-        self.plan_with(checked, &[]).await
-    }
-
-    /// The same with values for its first parameters. The others are NULL.
-    pub(super) async fn plan_with(
+    pub(super) async fn explain_query(
         &mut self,
         checked: &Checked,
-        given: &[Given],
     ) -> Result<Vec<String>, StoreError> {
-        self.fetch(&Request::plan(checked, given)).await
+        self.explain_with_parameters(checked, &[]).await
+    }
+
+    /// Lets the server plan a query with the given values for its first parameters. The other parameters are NULL.
+    pub(super) async fn explain_with_parameters(
+        &mut self,
+        checked: &Checked,
+        given: &[SqlParameter],
+    ) -> Result<Vec<String>, StoreError> {
+        self.fetch(&StatementRequest::plan_only(checked, given))
+            .await
     }
 
     /// Checks that the server accepts a statement, without running it.
-    pub(super) async fn validate(&mut self, checked: &Checked) -> Result<(), StoreError> {
-        let request = Request::validity(checked);
-        match self.take_fetched(&request) {
+    pub(super) async fn validate_statement(&mut self, checked: &Checked) -> Result<(), StoreError> {
+        let request = StatementRequest::validate_only(checked);
+        match self.take_prefetched_result(&request) {
             Some(rows) => rows.map(drop),
-            None => self.send(&request).await.map(drop),
+            None => self.send_request(&request).await.map(drop),
         }
     }
 
     /// Returns the server's description of a prepared query.
-    pub(super) async fn describe(&mut self, checked: &Checked) -> Result<Columns, StoreError> {
+    pub(super) async fn describe_columns(
+        &mut self,
+        checked: &Checked,
+    ) -> Result<ResultColumnTypes, StoreError> {
         let what = checked.file();
         let statement = loop {
-            self.ready(what).await?;
+            self.apply_statement_deadline(what).await?;
             match step(
                 "prepare",
                 what,
-                self.session.connection.prepare(vouched(checked)),
+                self.session
+                    .connection
+                    .prepare(trusted_statement_sql(checked)),
             )
             .await
             {
@@ -477,20 +526,22 @@ impl Reading {
                 // Behind a pooler another client may have a statement of that name. The driver uses
                 // a new name on the next attempt.
                 Err(error) if sqlstate(&error).as_deref() == Some("42P05") => {
-                    drop(self.undo(&error, checked).await);
+                    drop(self.roll_back_and_explain_error(&error, checked).await);
                 }
-                Err(error) => return Err(self.undo(&error, checked).await),
+                Err(error) => return Err(self.roll_back_and_explain_error(&error, checked).await),
             }
         };
         // Other clients get this server connection after us, so the prepared statement is
         // deallocated.
-        if !self.keeps_statements() {
+        if !self.keeps_prepared_statements() {
             let forgetting = step(
                 "forget",
                 what,
                 self.session.connection.clear_cached_statements(),
             );
-            forgetting.await.map_err(|error| self.lose(&error, what))?;
+            forgetting
+                .await
+                .map_err(|error| self.mark_connection_lost(&error, what))?;
         }
         let columns = statement.columns().iter();
         Ok(columns
@@ -503,47 +554,52 @@ impl Reading {
             .collect())
     }
 
-    /// Makes sure that the next statement ends in time.
-    async fn ready(&mut self, what: &str) -> Result<(), StoreError> {
-        self.lost()?;
-        let left = left(self.deadline);
+    /// Opens a transaction if there is none, and lowers the statement timeout so that the next statement ends by the
+    /// deadline.
+    async fn apply_statement_deadline(&mut self, what: &str) -> Result<(), StoreError> {
+        self.ensure_not_lost()?;
+        let left = time_until_deadline(self.deadline);
         if left.is_zero() {
             return Err(StoreError::TimedOut {
                 what: format!("{what}: the timeout was reached before the query could be sent"),
             });
         }
-        self.start(what).await?;
-        if self.limit > left.saturating_add(SLACK) {
-            let time = sqlx::query(TIME_LEFT)
-                .persistent(self.keeps_statements())
-                .bind(limit(left));
+        self.ensure_transaction_open(what).await?;
+        if self.limit > left.saturating_add(STATEMENT_TIMEOUT_SLACK) {
+            let time = sqlx::query(SET_STATEMENT_TIMEOUT_SQL)
+                .persistent(self.keeps_prepared_statements())
+                .bind(format_timeout_setting(left));
             let reported = step("time", what, time.execute(&mut self.session.connection)).await;
-            reported.map_err(|error| self.lose(&error, what))?;
+            reported.map_err(|error| self.mark_connection_lost(&error, what))?;
             self.limit = left;
         }
         Ok(())
     }
 
     /// Ends the transaction that a failure broke, and explains the failure.
-    async fn undo(&mut self, error: &sqlx::Error, checked: &Checked) -> StoreError {
+    async fn roll_back_and_explain_error(
+        &mut self,
+        error: &sqlx::Error,
+        checked: &Checked,
+    ) -> StoreError {
         let what = checked.file();
-        if is_lost(error) && !is_about_another_server(error) {
-            return self.lose(error, what);
+        if is_connection_lost(error) && !is_shard_connection_error(error) {
+            return self.mark_connection_lost(error, what);
         }
-        if does_not_fit(error) {
-            self.fit = Fit::InDoubt;
+        if is_schema_mismatch(error) {
+            self.fit = StatementSchemaMatch::InDoubt;
         }
         self.roll_back(what).await;
-        if let Err(lost) = self.lost() {
+        if let Err(lost) = self.ensure_not_lost() {
             return lost;
         }
         if sqlstate(error).as_deref() != Some("55P03") {
-            return Box::pin(self.advise_grant(meaning(error, what))).await;
+            return Box::pin(self.add_grant_hint_to_error(convert_sqlx_error(error, what))).await;
         }
-        if let Err(lost) = self.start_alone(what).await {
+        if let Err(lost) = self.begin_unbatched_transaction(what).await {
             return lost;
         }
-        let locker = sqlx::query_scalar::<_, String>(LOCKER)
+        let locker = sqlx::query_scalar::<_, String>(BLOCKING_SESSIONS_SQL)
             .persistent(false)
             .bind(checked.sql());
         match step(
@@ -556,48 +612,50 @@ impl Reading {
             Ok(Some(who)) => StoreError::TimedOut {
                 what: format!("{what}: another session holds a lock on the table {who}"),
             },
-            Ok(None) => meaning(error, what),
-            Err(error) => self.lose(&error, what),
+            Ok(None) => convert_sqlx_error(error, what),
+            Err(error) => self.mark_connection_lost(&error, what),
         }
     }
 
-    /// Adds the GRANT that would allow what the server denied.
-    async fn advise_grant(&mut self, error: StoreError) -> StoreError {
+    /// Adds to a permission error the GRANT statement that would allow what the server denied.
+    async fn add_grant_hint_to_error(&mut self, error: StoreError) -> StoreError {
         let mut name: Option<String> = None;
         if matches!(error, StoreError::Denied { .. }) {
-            if let Err(lost) = self.start_alone("the catalogue").await {
+            if let Err(lost) = self.begin_unbatched_transaction("the catalogue").await {
                 return lost;
             }
-            let query = sqlx::query_scalar(operator_role::QUERY).persistent(false);
+            let query = sqlx::query_scalar(operator_role::OPERATOR_ROLE_SQL).persistent(false);
             let asked = query.fetch_optional(&mut self.session.connection);
             match step("ask", "the catalogue", asked).await {
                 Ok(found) => name = found,
-                Err(error) => return self.lose(&error, "the catalogue"),
+                Err(error) => return self.mark_connection_lost(&error, "the catalogue"),
             }
         }
-        let name = name.as_deref().unwrap_or(operator_role::USUAL);
-        with_grant(error, &self.session.role, name)
+        let name = name
+            .as_deref()
+            .unwrap_or(operator_role::DEFAULT_OPERATOR_ROLE);
+        add_grant_advice(error, &self.session.role, name)
     }
 
     /// Marks the connection as lost, and records the reason.
-    fn lose(&mut self, error: &sqlx::Error, what: &str) -> StoreError {
-        self.lost.insert(meaning(error, what)).clone()
+    fn mark_connection_lost(&mut self, error: &sqlx::Error, what: &str) -> StoreError {
+        self.lost.insert(convert_sqlx_error(error, what)).clone()
     }
 }
 
 /// Returns the row of a query that always has one.
-pub fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
+pub fn expect_single_row<T>(rows: Vec<T>) -> Result<T, StoreError> {
     let why = || StoreError::Unreachable {
         why: "a query that always returns one row returned none".to_owned(),
     };
     rows.into_iter().next().ok_or_else(why)
 }
 
-fn left(deadline: Instant) -> Duration {
-    deadline.saturating_duration_since(clock())
+fn time_until_deadline(deadline: Instant) -> Duration {
+    deadline.saturating_duration_since(monotonic_now())
 }
 
 /// Formats a timeout as a server setting. Zero would disable the timeout.
-fn limit(time: Duration) -> String {
+fn format_timeout_setting(time: Duration) -> String {
     time.as_millis().max(1).to_string()
 }

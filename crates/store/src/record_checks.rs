@@ -3,49 +3,53 @@
 use serde::Deserialize;
 
 use super::postgres::PgStore;
-use super::reading::Given;
+use super::reading::SqlParameter;
 use mapping::Relation;
-use mapping::readiness::{Problem, Severity};
+use mapping::readiness::{MappingProblem, MappingProblemSeverity};
 use monitor::store_error::StoreError;
 
-/// The number of recent rows of each table that are compared.
-const SAMPLE: usize = 1_000;
+/// The number of recent rows of each table that are used to check the mapping of the idempotency records.
+const SAMPLE_ROWS_PER_TABLE: usize = 1_000;
 
 #[derive(Deserialize)]
-struct Counts {
+struct IdempotencyRecordSampleCounts {
     paid: usize,
     linked: usize,
     expired: usize,
 }
 
 #[derive(Debug, Default)]
-pub struct RecordProblems {
-    /// No paid payment finds its record.
-    pub broken_link: Option<Problem>,
-    /// Records that are not finished have expired.
-    pub expired: Option<Problem>,
+pub struct IdempotencyMappingProblems {
+    /// The problem to report if none of the paid payments is linked to its idempotency record.
+    pub broken_link: Option<MappingProblem>,
+    /// The problem to report if idempotency records have expired without being finished.
+    pub expired: Option<MappingProblem>,
 }
 
-impl RecordProblems {
-    pub fn all(self) -> Vec<Problem> {
+impl IdempotencyMappingProblems {
+    pub fn into_problem_list(self) -> Vec<MappingProblem> {
         self.broken_link.into_iter().chain(self.expired).collect()
     }
 }
 
 impl PgStore {
-    pub async fn record_problems(&self) -> Result<RecordProblems, StoreError> {
-        let bound = self.bound().await?;
-        let Ok(query) = bound.schema.rehearsal_query("records") else {
-            return Ok(RecordProblems::default());
+    pub async fn check_idempotency_mapping(
+        &self,
+    ) -> Result<IdempotencyMappingProblems, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let Ok(query) = bound.schema.render_dry_run_query("records") else {
+            return Ok(IdempotencyMappingProblems::default());
         };
-        let counts: Counts = self.document(&query, &[Given::int(SAMPLE)]).await?;
+        let counts: IdempotencyRecordSampleCounts = self
+            .fetch_json_document(&query, &[SqlParameter::int(SAMPLE_ROWS_PER_TABLE)])
+            .await?;
         let mapping = bound.schema.mapping();
         let payments = mapping.tables.get(&Relation::Payments);
         let link = payments.and_then(|table| table.roles.get("record"));
         let broken_link = link
             .filter(|_| counts.paid > 0 && counts.linked == 0)
-            .map(|link| Problem {
-                severity: Severity::Warning,
+            .map(|link| MappingProblem {
+                severity: MappingProblemSeverity::Warning,
                 what: format!(
                     "link: `record` finds the idempotency record of none of the {} newest paid \
                      payments, so a resume cannot finish a payment together with its record",
@@ -57,8 +61,8 @@ impl PgStore {
                     mapping.file, link.line
                 ),
             });
-        let expired = (counts.expired > 0).then(|| Problem {
-            severity: Severity::Warning,
+        let expired = (counts.expired > 0).then(|| MappingProblem {
+            severity: MappingProblemSeverity::Warning,
             what: format!(
                 "expiry: unfinished idempotency records have expired ({} of the newest). Your \
                  service may run a retry with such a key again, and charge twice",
@@ -67,7 +71,7 @@ impl PgStore {
             fix: "resume those payments before their clients retry (unstuck resume --all)"
                 .to_owned(),
         });
-        Ok(RecordProblems {
+        Ok(IdempotencyMappingProblems {
             broken_link,
             expired,
         })

@@ -2,53 +2,57 @@
 
 use std::time::Duration;
 
-use super::connect::{Asking, Bound};
-use super::known::Known;
+use super::connect::{DatabaseInspection, QueryTransaction};
+use super::known::DiscoveredPaymentIds;
 use super::postgres::PgStore;
-use super::reading::{Ahead, Given, Reading, Request, Then};
-use super::rows::{Field, Reader};
+use super::reading::{
+    PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
+};
+use super::rows::{Field, ResultRowReader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use mapping::Relation;
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Effects, Profile};
+use mapping::profile::{DirectWriteEffects, QueryProfile};
 use monitor::store_error::StoreError;
-use payments::application::StepFacts;
+use payments::application::FinishTemplateRowValues;
 use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::terms::{
-    ColumnWrite, Finisher, HoldKind, OperationTerms, PaymentWrite, RecordWrite, RowFacts, Writes,
+    ColumnWriteOnResume, IdempotencyRecordWrite, OperatorHoldKind, PaymentMappingDetails,
+    PaymentRowWriteOnResume, ResumeExecutor, RowDataForResumeChecks, RowWritesOnResume,
 };
 
-/// How many look-ups of one record are read: enough for two that must agree, and their history.
-pub const MOST_LOOK_UPS: i64 = 50;
+/// The maximum number of provider look-ups that are read for one idempotency record. It is enough for two that must
+/// agree, and their history.
+pub const MAX_LOOKUPS_PER_RECORD: i64 = 50;
 
-/// How many lines of a timeline are read, the latest.
-pub const MOST_TIMELINE_EVENTS: i64 = 500;
+/// The maximum number of timeline events that are read for a record. The latest ones are kept.
+pub const MAX_TIMELINE_EVENTS: i64 = 500;
 
-/// The number of a record's requests for approval, and of its decisions, that are read.
-const APPROVALS: i64 = 200;
+/// The maximum number of approval requests, and of resume decisions, that are read for one idempotency record.
+const MAX_APPROVALS_PER_RECORD: i64 = 200;
 
 /// The number of records that are read in one transaction.
-const RECORDS_AT_ONCE: usize = 100;
+const RECORDS_PER_TRANSACTION: usize = 100;
 
-/// The time that each record of a set adds to the timeout of its transaction.
-const TIME_PER_RECORD: Duration = Duration::from_millis(250);
+/// The time that each idempotency record in a batch adds to the timeout of the transaction that reads it.
+const EXTRA_TIMEOUT_PER_RECORD: Duration = Duration::from_millis(250);
 
-/// A row of `get_record`, before the mapping's terms are applied to it.
-struct RecordRow {
+/// A result row of `get_record`, before the table mapping's settings for resuming are applied to it.
+struct IdempotencyRecordRow {
     detail: RecordDetail,
     worker_lease: Option<payments::time::Instant>,
     has_open_record: bool,
-    step_facts: StepFacts,
-    rows: RowFacts,
+    step_facts: FinishTemplateRowValues,
+    rows: RowDataForResumeChecks,
 }
 
-impl Field for RecordRow {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+impl Field for IdempotencyRecordRow {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         let detail = RecordDetail {
             record: reader.get("record")?,
             fingerprint: reader.get("fingerprint")?,
@@ -57,35 +61,38 @@ impl Field for RecordRow {
             last_attempt_at: reader.get("last_attempt_at")?,
             siblings: reader.get("siblings")?,
             ref_owner: reader.get("ref_owner")?,
-            terms: OperationTerms::default(),
+            terms: PaymentMappingDetails::default(),
         };
         Ok(Self {
             detail,
             worker_lease: reader.get("worker_lease")?,
             has_open_record: reader.get("has_open_record")?,
-            step_facts: step_facts(reader)?,
-            rows: RowFacts {
+            step_facts: read_application_step_inputs(reader)?,
+            rows: RowDataForResumeChecks {
                 expires_at: reader.get("expires_at")?,
-                ..reader.document("row_facts")?
+                ..reader.read_json_column("row_facts")?
             },
         })
     }
 }
 
-fn step_facts(reader: &Reader<'_>) -> Result<StepFacts, StoreError> {
+fn read_application_step_inputs(
+    reader: &ResultRowReader<'_>,
+) -> Result<FinishTemplateRowValues, StoreError> {
     let columns: Option<String> = reader.get("step_columns")?;
     let columns = columns.as_deref().unwrap_or("{}");
-    Ok(StepFacts {
+    Ok(FinishTemplateRowValues {
         order_code: reader.get("step_order_code")?,
         is_order_paid: reader.get("is_order_paid")?,
-        columns: serde_json::from_str(columns)
-            .map_err(|_| reader.wrong("step_columns", "a JSON object of texts", columns))?,
+        columns: serde_json::from_str(columns).map_err(|_| {
+            reader.column_mismatch_error("step_columns", "a JSON object of texts", columns)
+        })?,
     })
 }
 
-impl RecordRow {
-    /// Whether a step would write the operation's row of this relation.
-    fn has_row(&self, relation: Relation) -> bool {
+impl IdempotencyRecordRow {
+    /// Whether a recovery step would write the payment operation's row in this table.
+    fn has_row_to_write(&self, relation: Relation) -> bool {
         if relation == Relation::Payments {
             self.detail.record.payment.is_some()
         } else {
@@ -93,59 +100,65 @@ impl RecordRow {
         }
     }
 
-    /// What a step of `[finish]` writes for this operation.
-    fn writes(&self, effects: Effects) -> Writes {
+    /// Returns the writes that a recovery step configured in `[finish]` makes for this payment operation.
+    fn recovery_step_writes(&self, effects: DirectWriteEffects) -> RowWritesOnResume {
         let status = self.detail.record.payment_status.as_ref();
-        let payment = match (self.has_row(Relation::Payments), effects.inserts_payment) {
-            (true, _) if status.is_some_and(PaymentStatus::is_final) => PaymentWrite::Kept,
-            (_, false) if !effects.updates_payment => PaymentWrite::Never,
-            (true, _) => PaymentWrite::Update,
-            (false, true) if effects.needs_order => PaymentWrite::InsertWithOrder,
-            (false, true) => PaymentWrite::Insert,
-            (false, false) => PaymentWrite::None,
+        let payment = match (
+            self.has_row_to_write(Relation::Payments),
+            effects.inserts_payment,
+        ) {
+            (true, _) if status.is_some_and(PaymentStatus::is_final) => {
+                PaymentRowWriteOnResume::Kept
+            }
+            (_, false) if !effects.updates_payment => PaymentRowWriteOnResume::Never,
+            (true, _) => PaymentRowWriteOnResume::Update,
+            (false, true) if effects.needs_order => PaymentRowWriteOnResume::InsertWithOrder,
+            (false, true) => PaymentRowWriteOnResume::Insert,
+            (false, false) => PaymentRowWriteOnResume::None,
         };
         let is_written = |relation: Relation| {
-            self.has_row(relation)
-                && (relation != Relation::Payments || payment != PaymentWrite::Kept)
+            self.has_row_to_write(relation)
+                && (relation != Relation::Payments || payment != PaymentRowWriteOnResume::Kept)
         };
         let [on_payment, on_record] = effects.charge_on;
         let stores_charge = on_payment.is_some()
             || (on_record.is_some() && (self.has_open_record || self.rows.is_record_done));
-        Writes {
+        RowWritesOnResume {
             raises_attempt: effects.attempt_on.is_some_and(is_written),
             payment,
             record: if self.has_open_record {
                 effects.record
             } else {
-                RecordWrite::None
+                IdempotencyRecordWrite::None
             },
             order: effects.order,
             expiry: effects.expiry,
             charge: if stores_charge {
-                ColumnWrite::Written
+                ColumnWriteOnResume::Written
             } else {
-                ColumnWrite::None
+                ColumnWriteOnResume::None
             },
         }
     }
 
-    /// The operation with what the mapping means for it.
-    fn with_terms(self, profile: &Profile) -> RecordDetail {
+    /// Converts the row to an idempotency record's details, including how the table mapping lets this operation be held
+    /// and finished.
+    fn into_record_detail(self, profile: &QueryProfile) -> RecordDetail {
         let terms = &profile.terms;
-        let has_row = |relation: Relation| self.has_row(relation);
-        let finisher = |effects: Option<Effects>| {
-            effects.map_or(Finisher::Service, |effects| {
-                Finisher::Function(self.writes(effects))
+        let has_row = |relation: Relation| self.has_row_to_write(relation);
+        let finisher = |effects: Option<DirectWriteEffects>| {
+            effects.map_or(ResumeExecutor::Service, |effects| {
+                ResumeExecutor::Function(self.recovery_step_writes(effects))
             })
         };
-        let terms = OperationTerms {
+        let terms = PaymentMappingDetails {
             adopt: finisher(terms.adopt),
             fail: finisher(terms.fail),
             direct_writes: profile.direct_writes.clone(),
             hold: if terms.hold.is_some_and(has_row) {
-                HoldKind::Lease
+                OperatorHoldKind::Lease
             } else {
-                HoldKind::Advisory {
+                OperatorHoldKind::Advisory {
                     worker_lease: self.worker_lease,
                 }
             },
@@ -167,131 +180,171 @@ impl RecordRow {
 }
 
 impl PgStore {
-    /// Reads one record in full. Returns `None` if there is no such record.
-    pub async fn record_facts(&self, id: &RecordId) -> Result<Option<RecordFacts>, StoreError> {
+    /// Reads one idempotency record with its provider look-ups, timeline and approvals. Returns `None` if there is no
+    /// such record.
+    pub async fn load_record_with_history(
+        &self,
+        id: &RecordId,
+    ) -> Result<Option<RecordWithHistory>, StoreError> {
         Ok(self
-            .facts_of(std::slice::from_ref(id))
+            .load_records_with_history(std::slice::from_ref(id))
             .await?
             .pop()
             .flatten())
     }
 
-    /// Reads several records in full, and returns them in the same order. A hundred records take one
-    /// round trip.
-    pub async fn facts_of(&self, ids: &[RecordId]) -> Result<Vec<Option<RecordFacts>>, StoreError> {
-        let bound = self.bound().await?;
+    /// Reads several idempotency records with their provider look-ups, timelines and approvals, and returns them in the
+    /// same order. A hundred records take one round trip.
+    pub async fn load_records_with_history(
+        &self,
+        ids: &[RecordId],
+    ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
         let mut all = Vec::with_capacity(ids.len());
-        for ids in ids.chunks(RECORDS_AT_ONCE) {
-            let mut facts = self.read_together(&bound, ids).await?;
+        for ids in ids.chunks(RECORDS_PER_TRANSACTION) {
+            let mut facts = self.read_record_batch(&bound, ids).await?;
             // A stored look-up may name the order, which changes what is read about its record.
             let mut has_learned = false;
             for one in facts.iter().flatten() {
                 has_learned |= one
                     .evidence
                     .first()
-                    .is_some_and(|newest| self.learn_from(&one.detail, newest));
+                    .is_some_and(|newest| self.cache_ids_from_provider_lookup(&one.detail, newest));
             }
             if has_learned {
-                facts = self.read_together(&bound, ids).await?;
+                facts = self.read_record_batch(&bound, ids).await?;
             }
             for one in facts.iter_mut().flatten() {
-                self.hide_outcome(one);
+                self.rewind_to_simulated_crash(one);
             }
             all.append(&mut facts);
         }
         Ok(all)
     }
 
-    async fn read_together(
+    async fn read_record_batch(
         &self,
-        bound: &Bound,
+        bound: &DatabaseInspection,
         ids: &[RecordId],
-    ) -> Result<Vec<Option<RecordFacts>>, StoreError> {
-        let wanted: Vec<RecordToRead<'_>> = ids
+    ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
+        let wanted: Vec<IdempotencyRecordQuery<'_>> = ids
             .iter()
-            .map(|id| RecordToRead {
+            .map(|id| IdempotencyRecordQuery {
                 id,
-                known: self.known_of(id),
+                known: self.discovered_payment_ids(id),
             })
             .collect();
-        let mut requests = Vec::from_iter(bound.request(NamedQuery::Environment, &[]));
+        let mut requests = Vec::from_iter(bound.named_query_request(NamedQuery::Environment, &[]));
         for one in &wanted {
-            requests.extend(one.requests(bound));
+            requests.extend(one.statement_requests(bound));
         }
         let is_complete = wanted.iter().all(|one| one.known.strange_keys.is_empty());
         let then = if is_complete {
-            Then::Commit
+            TransactionAfterPrefetch::Commit
         } else {
-            Then::Continue
+            TransactionAfterPrefetch::Continue
         };
-        let work = async |reading: &mut Reading| {
-            let asking = &mut Asking { bound, reading };
-            let mut places: Vec<Environment> = asking.any(NamedQuery::Environment, &[]).await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            let asking = &mut QueryTransaction { bound, reading };
+            let mut places: Vec<Environment> = asking
+                .run_optional_query(NamedQuery::Environment, &[])
+                .await?;
             let environment = places.pop().map(|place| place.name);
             let mut all = Vec::with_capacity(wanted.len());
             for one in &wanted {
-                all.push(one.read(asking, environment.clone()).await?);
+                all.push(
+                    one.read_record_with_history(asking, environment.clone())
+                        .await?,
+                );
             }
             Ok(all)
         };
         let others = u32::try_from(ids.len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let time = self.options.read_within + TIME_PER_RECORD * others;
-        self.read_interactive_with(time, "reading the record", Ahead::new(requests, then), work)
-            .await
+        let time = self.options.read_within + EXTRA_TIMEOUT_PER_RECORD * others;
+        self.read_interactive_with_prefetch(
+            time,
+            "reading the record",
+            PrefetchRequests::new(requests, then),
+            work,
+        )
+        .await
     }
 }
 
-/// A record to read, and what look-ups have revealed about it.
-struct RecordToRead<'i> {
+/// An idempotency record to read, and the ids that provider look-ups have revealed for it.
+struct IdempotencyRecordQuery<'i> {
     id: &'i RecordId,
-    known: Known,
+    known: DiscoveredPaymentIds,
 }
 
-impl RecordToRead<'_> {
-    fn history(&self) -> [Given; 3] {
-        let [scope, key, most] = Given::record(self.id, APPROVALS);
+impl IdempotencyRecordQuery<'_> {
+    fn approval_query_parameters(&self) -> [SqlParameter; 3] {
+        let [scope, key, most] =
+            SqlParameter::scope_key_and_limit(self.id, MAX_APPROVALS_PER_RECORD);
         [most, scope, key]
     }
 
-    fn requests(&self, bound: &Bound) -> impl Iterator<Item = Request> {
+    fn statement_requests(
+        &self,
+        bound: &DatabaseInspection,
+    ) -> impl Iterator<Item = StatementRequest> {
         [
-            bound.request(NamedQuery::Record, &self.known.record(self.id)),
-            bound.request(NamedQuery::Evidence, &Given::record(self.id, MOST_LOOK_UPS)),
-            bound.request(NamedQuery::Approvals, &self.history()),
-            bound.request(NamedQuery::Requests, &self.history()),
-            bound.request(
+            bound.named_query_request(
+                NamedQuery::Record,
+                &self.known.record_query_parameters(self.id),
+            ),
+            bound.named_query_request(
+                NamedQuery::Evidence,
+                &SqlParameter::scope_key_and_limit(self.id, MAX_LOOKUPS_PER_RECORD),
+            ),
+            bound.named_query_request(NamedQuery::Approvals, &self.approval_query_parameters()),
+            bound.named_query_request(NamedQuery::Requests, &self.approval_query_parameters()),
+            bound.named_query_request(
                 NamedQuery::Timeline,
-                &self.known.operation(self.id, MOST_TIMELINE_EVENTS),
+                &self
+                    .known
+                    .key_and_order_parameters(self.id, MAX_TIMELINE_EVENTS),
             ),
         ]
         .into_iter()
         .flatten()
     }
 
-    async fn read(
+    async fn read_record_with_history(
         &self,
-        asking: &mut Asking<'_>,
+        asking: &mut QueryTransaction<'_>,
         environment: Option<String>,
-    ) -> Result<Option<RecordFacts>, StoreError> {
-        let Some(detail) = read_detail(asking, self.id, &self.known).await? else {
+    ) -> Result<Option<RecordWithHistory>, StoreError> {
+        let Some(detail) = read_record_detail(asking, self.id, &self.known).await? else {
             return Ok(None);
         };
         // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
         let evidence: Vec<Evidence> = asking
-            .any(NamedQuery::Evidence, &Given::record(self.id, MOST_LOOK_UPS))
+            .run_optional_query(
+                NamedQuery::Evidence,
+                &SqlParameter::scope_key_and_limit(self.id, MAX_LOOKUPS_PER_RECORD),
+            )
             .await?;
-        let approvals: Vec<ApprovalRequest> =
-            readable(asking.any(NamedQuery::Approvals, &self.history()).await)?;
-        let resumes: Vec<ResumeRequest> =
-            readable(asking.any(NamedQuery::Requests, &self.history()).await)?;
+        let approvals: Vec<ApprovalRequest> = empty_if_undecodable(
+            asking
+                .run_optional_query(NamedQuery::Approvals, &self.approval_query_parameters())
+                .await,
+        )?;
+        let resumes: Vec<ResumeRequest> = empty_if_undecodable(
+            asking
+                .run_optional_query(NamedQuery::Requests, &self.approval_query_parameters())
+                .await,
+        )?;
         let at = asking.reading.now;
         let timeline = asking
-            .panel(
+            .run_panel_query(
                 NamedQuery::Timeline,
-                &self.known.operation(self.id, MOST_TIMELINE_EVENTS),
+                &self
+                    .known
+                    .key_and_order_parameters(self.id, MAX_TIMELINE_EVENTS),
             )
             .await;
-        Ok(Some(RecordFacts {
+        Ok(Some(RecordWithHistory {
             detail,
             evidence,
             timeline,
@@ -303,43 +356,44 @@ impl RecordToRead<'_> {
     }
 }
 
-impl Known {
-    fn named_order(&self) -> Given {
-        self.order
-            .as_ref()
-            .map_or(Given::Null, |order| Given::Text(order.as_str().to_owned()))
+impl DiscoveredPaymentIds {
+    fn order_id_parameter(&self) -> SqlParameter {
+        self.order.as_ref().map_or(SqlParameter::Null, |order| {
+            SqlParameter::Text(order.as_str().to_owned())
+        })
     }
 
-    /// The parameters of `get_record`.
-    fn record(&self, id: &RecordId) -> [Given; 4] {
-        let [scope, key, _, order] = self.operation(id, 1);
+    /// Returns the SQL parameters of the query `get_record` for this idempotency record.
+    fn record_query_parameters(&self, id: &RecordId) -> [SqlParameter; 4] {
+        let [scope, key, _, order] = self.key_and_order_parameters(id, 1);
         let payment = self
             .payment
             .as_ref()
-            .map(|payment| Given::Text(payment.as_str().to_owned()));
-        [scope, key, order, payment.unwrap_or(Given::Null)]
+            .map(|payment| SqlParameter::Text(payment.as_str().to_owned()));
+        [scope, key, order, payment.unwrap_or(SqlParameter::Null)]
     }
 
-    /// The parameters of a query about an operation and its order.
-    pub(super) fn operation(&self, id: &RecordId, most: i64) -> [Given; 4] {
-        let [scope, key, most] = Given::record(id, most);
-        [scope, key, most, self.named_order()]
+    /// Returns the SQL parameters of a query about one payment operation: its scope, its key, a row limit and its order
+    /// id.
+    pub(super) fn key_and_order_parameters(&self, id: &RecordId, most: i64) -> [SqlParameter; 4] {
+        let [scope, key, most] = SqlParameter::scope_key_and_limit(id, most);
+        [scope, key, most, self.order_id_parameter()]
     }
 }
 
-async fn read_detail(
-    asking: &mut Asking<'_>,
+async fn read_record_detail(
+    asking: &mut QueryTransaction<'_>,
     id: &RecordId,
-    known: &Known,
+    known: &DiscoveredPaymentIds,
 ) -> Result<Option<RecordDetail>, StoreError> {
     let Some(row) = asking
-        .ask::<RecordRow>(NamedQuery::Record, &known.record(id))
+        .run_query::<IdempotencyRecordRow>(NamedQuery::Record, &known.record_query_parameters(id))
         .await?
         .pop()
     else {
         return Ok(None);
     };
-    let mut detail = row.with_terms(&asking.bound.profile);
+    let mut detail = row.into_record_detail(&asking.bound.profile);
     if !known.strange_keys.is_empty() {
         let keys = known
             .strange_keys
@@ -347,12 +401,12 @@ async fn read_detail(
             .map(|key| key.as_str().to_owned())
             .collect();
         detail.terms.key_owners = asking
-            .any(
+            .run_optional_query(
                 NamedQuery::KeyOwners,
                 &[
-                    Given::Texts(keys),
-                    Given::At(detail.record.created_at),
-                    Given::Text(id.scope.as_str().to_owned()),
+                    SqlParameter::Texts(keys),
+                    SqlParameter::At(detail.record.created_at),
+                    SqlParameter::Text(id.scope.as_str().to_owned()),
                 ],
             )
             .await?;
@@ -360,8 +414,9 @@ async fn read_detail(
     Ok(Some(detail))
 }
 
-/// Rows that cannot be read approve nothing: what needs approval is refused.
-fn readable<T>(asked: Result<Vec<T>, StoreError>) -> Result<Vec<T>, StoreError> {
+/// Returns an empty list if the rows cannot be decoded. Such rows approve nothing, so an action that needs approval is
+/// refused.
+fn empty_if_undecodable<T>(asked: Result<Vec<T>, StoreError>) -> Result<Vec<T>, StoreError> {
     if matches!(asked, Err(StoreError::Contract { .. })) {
         Ok(Vec::new())
     } else {

@@ -2,63 +2,63 @@
 
 use std::collections::BTreeSet;
 
-use super::locked;
+use super::lock_ignoring_poison;
 use super::postgres::PgStore;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use payments::answer::Answer;
 use payments::ids::{PaymentId, RecordId};
-use rehearsal::crash::{Crash, Survival};
-use rehearsal::history::Operation;
+use rehearsal::crash::{CrashModel, CrashSurvival};
+use rehearsal::history::SampledPaymentOperation;
 
-/// The operations whose outcome this store hides from its reads.
+/// The payment operations whose outcome this store hides from its reads, to simulate a crash in a rehearsal.
 #[derive(Debug, Default)]
-pub(super) struct Rewound {
-    crash: Crash,
+pub(super) struct SimulatedCrashState {
+    crash: CrashModel,
     records: BTreeSet<RecordId>,
-    /// The rows that would not store their charge's id yet.
+    /// The payments that would not store their charge's id yet at the time of the simulated crash.
     payments: BTreeSet<PaymentId>,
-    /// Whether the service inserts a payment last and does not link it to the record. The row that
-    /// stores a charge is then the one that the crash would have lost.
+    /// Whether the service inserts a payment last and does not link it to the idempotency record. The row that stores a
+    /// charge is then the one that the crash would have lost.
     has_unlinked_payments: bool,
 }
 
 impl PgStore {
-    /// From now on, this store reads these operations as this crash would have left them. Look-ups
-    /// then run unchanged. Such a store must not be used for anything but a rehearsal.
-    pub fn rewind(&self, operations: &[Operation], crash: Crash) {
+    /// Makes this store read these payment operations as the crash would have left them. Provider look-ups then run
+    /// unchanged. Such a store must not be used for anything but a rehearsal.
+    pub fn simulate_crash(&self, operations: &[SampledPaymentOperation], crash: CrashModel) {
         let records = operations.iter().map(|one| &one.detail.record);
         let payments = records.clone().flat_map(|record| {
             let stand_in = PaymentId::new(format!("of key {}", record.id.key));
             record.payment.clone().into_iter().chain([stand_in])
         });
         let is_unlinked = records.clone().all(|record| record.payment.is_none());
-        **locked(&self.rewound) = Rewound {
+        **lock_ignoring_poison(&self.rewound) = SimulatedCrashState {
             crash,
-            has_unlinked_payments: is_unlinked && crash.payment_row == Survival::Lost,
+            has_unlinked_payments: is_unlinked && crash.payment_row == CrashSurvival::Lost,
             records: records.map(|record| record.id.clone()).collect(),
             payments: payments
-                .filter(|_| crash.provider_id == Survival::Lost)
+                .filter(|_| crash.provider_id == CrashSurvival::Lost)
                 .collect(),
         };
     }
 
-    /// Hides the outcome of an operation that is being rehearsed.
-    pub(super) fn hide_outcome(&self, facts: &mut RecordFacts) {
-        let rewound = locked(&self.rewound);
+    /// Hides the outcome of a finished payment operation whose crash is simulated in a rehearsal.
+    pub(super) fn rewind_to_simulated_crash(&self, facts: &mut RecordWithHistory) {
+        let rewound = lock_ignoring_poison(&self.rewound);
         let id = facts.detail.record.id.clone();
         if !rewound.records.contains(&id) {
             return;
         }
-        rewound.crash.rewind(&mut facts.detail, facts.at);
+        rewound.crash.rewind_to_crash(&mut facts.detail, facts.at);
         let order = &mut facts.detail.record.order;
-        *order = order.take().or(self.known_of(&id).order);
+        *order = order.take().or(self.discovered_payment_ids(&id).order);
         facts.evidence.clear();
         facts.timeline = Answer::known(Vec::new(), facts.at);
     }
 
-    /// Whether a rehearsal hides that this payment stores its charge's id.
-    pub(super) fn hides_charge_of(&self, payment: Option<&PaymentId>) -> bool {
-        let rewound = locked(&self.rewound);
+    /// Whether the simulated crash of a rehearsal hides the charge id that this payment stores.
+    pub(super) fn simulated_crash_hides_charge_id(&self, payment: Option<&PaymentId>) -> bool {
+        let rewound = lock_ignoring_poison(&self.rewound);
         rewound.has_unlinked_payments
             || payment.is_some_and(|payment| rewound.payments.contains(payment))
     }

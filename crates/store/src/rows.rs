@@ -11,31 +11,37 @@ mod reader;
 mod text;
 
 use guard::approval::{ApprovalRequest, ResumeRequest};
-use guard::chain::ChainRow;
+use guard::chain::AuditChainRow;
 use guard::log::LogEntry;
-use monitor::snapshot::{ChangeEvent, Escalation, Offender, ProviderHealth, Recoverer};
+use monitor::snapshot::{
+    ChangeEvent, Escalation, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
+};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
-use payments::live::{PaymentRow, RowGroup, RowMatch};
-use payments::rates::Minute;
+use payments::live::{ChargeRowMatch, PaymentMethodGroup, PaymentRow};
+use payments::rates::ResponseCounts;
 use payments::record::{Lease, Record};
-use payments::rule::Breach;
-use payments::settlement::{Break, Report};
-use payments::terms::KeyOwner;
+use payments::rule::RuleViolation;
+use payments::settlement::{Break, LoadedSettlementReport};
+use payments::terms::ProviderKeyOwner;
 use payments::timeline::TimelineEntry;
 
 pub use column::Field;
-pub(super) use lists::{Line, RatesLine, pulses, set_aside};
-pub use reader::Reader;
+pub(super) use lists::{
+    HealthSignalCountRow, RequestsPerMinuteRow, aggregate_health_signal_counts,
+    count_payments_not_at_risk,
+};
+pub use reader::ResultRowReader;
 
-/// Says how a row is read: each field from the column of its name, or of the name beside it.
+/// Implements row decoding for structs. Each field is read from the column of the same name, or from the column named
+/// after its colon.
 #[macro_export]
 macro_rules! rows {
     (@ $field:ident) => { stringify!($field) };
     (@ $field:ident $column:literal) => { $column };
     ($($row:ident { $($field:ident $(: $column:literal)?),* })*) => {$(
         impl $crate::rows::Field for $row {
-            fn field(reader: &$crate::rows::Reader<'_>, _: &str) -> Result<Self, StoreError> {
+            fn field(reader: &$crate::rows::ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
                 Ok(Self { $($field: reader.get(rows!(@ $field $($column)?))?),* })
             }
         }
@@ -47,28 +53,28 @@ rows! {
         id: "key", order: "order_id", payment: "payment_id", status, payment_status, recovery_point, lease, attempt, provider,
         provider_ref, money: "amount", first_key_use, created_at, changed_at, owner, version
     }
-    KeyOwner { provider_key, id: "key", order: "order_id" }
+    ProviderKeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
-    RowMatch { charge: "nth", tie, row, recorded_refunds, placement }
-    RowGroup { method, account, is_recent, oldest_unfinished }
+    ChargeRowMatch { charge: "nth", tie, row, recorded_refunds, placement }
+    PaymentMethodGroup { method, account, is_recent, oldest_unfinished }
     Environment { name, kind }
-    Minute { requests, ok, conflict, mismatch, replayed, unavailable, failed }
-    RatesLine { minute, counts, next_id }
+    ResponseCounts { requests, ok, conflict, mismatch, replayed, unavailable, failed }
+    RequestsPerMinuteRow { minute, counts, next_id }
     ChangeEvent { at, kind, what, who }
     ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
-    Recoverer { last_at, last_what, next_at }
-    Offender { scope, route, key, conflicts, mismatches, last_at }
+    RecoveryWorkerStatus { last_at, last_what, next_at }
+    RejectedClient { scope, route, key, conflicts, mismatches, last_at }
     Escalation { id, owner, by, at, note }
     TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount" }
-    Breach {
+    RuleViolation {
         scope, key, order: "order_id", payment: "payment_id", reference: "ref", money: "amount", at, detail
     }
     LogEntry {
         id, at, entry, action, target: "key", operator, session_user, environment, plan_hash, reason, ticket, result, detail,
         intent: "intent_id"
     }
-    ChainRow {
+    AuditChainRow {
         id, at, entry, action, scope, key, operator, session_user, application, environment, plan_hash, reason, ticket, result,
         detail, intent: "intent_id", evidence: "evidence_id", data, prev_hash, hash, whole
     }
@@ -81,7 +87,7 @@ rows! {
         number: "id", action, provider_ref, at, id: "key", order: "order_id", money: "amount", attempt, version, plan_hash, approval, operator, reason,
         ticket, not_after, state, state_at, worker, detail
     }
-    Report {
+    LoadedSettlementReport {
         hash, name, provider, lines, matched, loaded_at, from: "from_at", to: "to_at", ours, theirs, stated
     }
     Break {

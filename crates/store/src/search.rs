@@ -3,28 +3,28 @@
 use std::collections::BTreeSet;
 
 use super::postgres::PgStore;
-use super::reading::{Given, Reading};
-use super::rows::{Field, Reader};
+use super::reading::{ReadOnlyConnection, SqlParameter};
+use super::rows::{Field, ResultRowReader};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::names::PaymentNames;
+use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
-use triage::candidates::{Candidate, MOST_CANDIDATES};
-use triage::others::{MOST_OTHERS, Other};
-use triage::search_term::{Paid, SearchTerm, other_spellings};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
+use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
+use triage::search_term::{AmountAndDateTerm, SearchTerm, alternative_id_spellings};
 use triage::verdict::Cause;
 use triage::zone::ShopZone;
 
 /// How many payments of one amount are read for one day.
-const PAID: i64 = 200;
+const MAX_AMOUNT_MATCHES_PER_DAY: i64 = 200;
 
-fn text(text: &str) -> Given {
-    Given::Text(text.trim().replace('\0', ""))
+fn search_text_parameter(text: &str) -> SqlParameter {
+    SqlParameter::Text(text.trim().replace('\0', ""))
 }
 
-impl Field for Candidate {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+impl Field for PaymentSearchMatch {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         Ok(Self {
             id: reader.get("key")?,
             order: reader.get("order_id")?,
@@ -33,13 +33,13 @@ impl Field for Candidate {
             money: reader.get("amount")?,
             at: reader.get("at")?,
             matched: reader.get("why")?,
-            names: PaymentNames::default(),
+            names: PaymentDisplayInfo::default(),
         })
     }
 }
 
-impl Field for Other {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+impl Field for AffectedPurchase {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         Ok(Self {
             id: reader.get("id")?,
             order: reader.get("order_id")?,
@@ -54,97 +54,144 @@ impl Field for Other {
 
 impl PgStore {
     /// Finds records by any id a person may have, or by an amount and a day.
-    pub async fn find(&self, clue: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
+    pub async fn search_payments(
+        &self,
+        clue: &SearchTerm,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
         let mut found = match clue {
-            SearchTerm::Id(id) => self.by_id(id).await,
-            SearchTerm::Respelled(id) => self.by_other_spelling(id).await,
-            SearchTerm::Hint(hint) => self.by_hint(hint).await,
-            SearchTerm::Paid(paid) => self.by_amount(paid).await,
+            SearchTerm::Id(id) => self.search_by_id(id).await,
+            SearchTerm::Respelled(id) => self.search_by_other_spelling(id).await,
+            SearchTerm::Hint(hint) => self.search_by_email_or_card_digits(hint).await,
+            SearchTerm::Paid(paid) => self.search_by_amount(paid).await,
         }?;
         let ids: Vec<_> = found
             .iter()
             .map(|one| (one.payment.as_ref(), one.order.as_ref()))
             .collect();
-        let names = self.names(&ids).await?;
+        let names = self.customer_details_by_ids(&ids).await?;
         for (one, names) in found.iter_mut().zip(names) {
             one.names = names;
         }
         Ok(found)
     }
 
-    /// Returns the newest payments of a record's customer. There are none if the mapping names no customers.
-    pub async fn payments_of_customer(&self, id: &RecordId) -> Result<Vec<Candidate>, StoreError> {
-        let Some(facts) = self.record_facts(id).await? else {
+    /// Returns the newest payments of the customer of an idempotency record. There are none if the table mapping names
+    /// no customers.
+    pub async fn payments_of_customer(
+        &self,
+        id: &RecordId,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        let Some(facts) = self.load_record_with_history(id).await? else {
             return Ok(Vec::new());
         };
-        let names = self.names_of(&[&facts.detail.record]).await?.pop();
+        let names = self
+            .customer_details_of_records(&[&facts.detail.record])
+            .await?
+            .pop();
         let (term, why) = match names.map(|names| (names.customer_id, names.email)) {
             Some((Some(customer), _)) => (SearchTerm::Id(customer), "customer"),
             Some((None, Some(email))) => (SearchTerm::Hint(email), "e-mail"),
             Some((None, None)) | None => return Ok(Vec::new()),
         };
-        let mut found = self.find(&term).await?;
+        let mut found = self.search_payments(&term).await?;
         let mut seen = BTreeSet::new();
         // In another scope, the same customer id is another client's customer.
-        let is_in_scope = |one: &Candidate| one.id.scope == id.scope || !one.has_record();
+        let is_in_scope =
+            |one: &PaymentSearchMatch| one.id.scope == id.scope || !one.has_idempotency_record();
         found.retain(|one| one.why == why && is_in_scope(one) && seen.insert(one.payment.clone()));
         Ok(found)
     }
 
-    /// Returns the zone in which the shop works, as it was at a time. `None` stands for UTC.
-    pub async fn shop_zone(&self, at: Instant) -> Result<Option<ShopZone>, StoreError> {
-        let bound = self.bound().await?;
-        let work =
-            async |reading: &mut Reading| mapping::zone::of_shop(&bound.schema, at, reading).await;
+    /// Returns the shop's time zone as it was at the given time. `None` stands for UTC.
+    pub async fn shop_time_zone(&self, at: Instant) -> Result<Option<ShopZone>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            mapping::zone::fetch_application_time_zone(&bound.schema, at, reading).await
+        };
         let (name, offset) = self
-            .read_interactive(self.options.read_within, "reading the time zone", work)
+            .run_interactive_read(self.options.read_within, "reading the time zone", work)
             .await?;
         Ok(ShopZone::new(name, offset))
     }
 
-    async fn by_id(&self, id: &str) -> Result<Vec<Candidate>, StoreError> {
-        let given = [text(id), Given::int(MOST_CANDIDATES), Given::Null];
-        Ok(self.ask(NamedQuery::Find, &given).await?.0)
+    async fn search_by_id(&self, id: &str) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        let given = [
+            search_text_parameter(id),
+            SqlParameter::int(MAX_SEARCH_CANDIDATES),
+            SqlParameter::Null,
+        ];
+        Ok(self
+            .run_interactive_query(NamedQuery::Find, &given)
+            .await?
+            .0)
     }
 
-    async fn by_hint(&self, hint: &str) -> Result<Vec<Candidate>, StoreError> {
-        let given = [Given::Null, Given::int(MOST_CANDIDATES), text(hint)];
-        Ok(self.ask(NamedQuery::Find, &given).await?.0)
+    async fn search_by_email_or_card_digits(
+        &self,
+        hint: &str,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        let given = [
+            SqlParameter::Null,
+            SqlParameter::int(MAX_SEARCH_CANDIDATES),
+            search_text_parameter(hint),
+        ];
+        Ok(self
+            .run_interactive_query(NamedQuery::Find, &given)
+            .await?
+            .0)
     }
 
-    /// Tries the spellings that an index can find, and then any letter case among recent payments.
-    async fn by_other_spelling(&self, id: &str) -> Result<Vec<Candidate>, StoreError> {
-        let mut all: Vec<Candidate> = Vec::new();
-        for spelling in other_spellings(id) {
-            let mut found = self.by_id(&spelling).await?;
+    /// Searches for an id in the other spellings that an index can find, and then in any letter case among recent
+    /// payments.
+    async fn search_by_other_spelling(
+        &self,
+        id: &str,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        let mut all: Vec<PaymentSearchMatch> = Vec::new();
+        for spelling in alternative_id_spellings(id) {
+            let mut found = self.search_by_id(&spelling).await?;
             found.retain(|one| !all.iter().any(|known| known.id == one.id));
             all.extend(found);
         }
         if !all.is_empty() || !id.contains(char::is_alphabetic) || id.contains('@') {
             return Ok(all);
         }
-        self.by_hint(id).await
+        self.search_by_email_or_card_digits(id).await
     }
 
-    async fn by_amount(&self, paid: &Paid) -> Result<Vec<Candidate>, StoreError> {
-        let mut all: Vec<Candidate> = Vec::new();
+    async fn search_by_amount(
+        &self,
+        paid: &AmountAndDateTerm,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+        let mut all: Vec<PaymentSearchMatch> = Vec::new();
         for span in &paid.spans {
             let given = [
-                Given::json(&paid.amounts),
-                Given::At(span.from),
-                Given::At(span.to),
-                Given::Int(PAID),
+                SqlParameter::json(&paid.amounts),
+                SqlParameter::At(span.from),
+                SqlParameter::At(span.to),
+                SqlParameter::Int(MAX_AMOUNT_MATCHES_PER_DAY),
             ];
-            let mut found: Vec<Candidate> = self.ask(NamedQuery::FindPaid, &given).await?.0;
-            found.retain(|one| one.money.as_ref().is_some_and(|money| paid.means(money)));
+            let mut found: Vec<PaymentSearchMatch> = self
+                .run_interactive_query(NamedQuery::FindPaid, &given)
+                .await?
+                .0;
+            found.retain(|one| {
+                one.money
+                    .as_ref()
+                    .is_some_and(|money| paid.matches_amount(money))
+            });
             found.retain(|one| !all.iter().any(|known| known.payment == one.payment));
             all.extend(found);
         }
         Ok(all)
     }
 
-    /// Finds others with the same cause since a time, the newest first.
-    pub async fn others(&self, cause: Cause, since: Instant) -> Result<Vec<Other>, StoreError> {
+    /// Finds other purchases that were affected by the same cause since a given time, newest first.
+    pub async fn find_orders_with_same_cause(
+        &self,
+        cause: Cause,
+        since: Instant,
+    ) -> Result<Vec<AffectedPurchase>, StoreError> {
         let kept = self.options.policy.rules.retention_s;
         if kept.is_none() && matches!(cause, Cause::KeyExpired | Cause::RecordDeleted) {
             let why =
@@ -152,18 +199,21 @@ impl PgStore {
                     .to_owned();
             return Err(StoreError::CannotAnswer { why });
         }
-        self.sees_all_rows().await?;
+        self.ensure_all_rows_visible().await?;
         let given = [
-            Given::At(since),
-            Given::int(MOST_OTHERS),
-            Given::int(kept.unwrap_or_default()),
+            SqlParameter::At(since),
+            SqlParameter::int(MAX_AFFECTED_PURCHASES),
+            SqlParameter::int(kept.unwrap_or_default()),
         ];
-        let mut others: Vec<Other> = self.ask(NamedQuery::Others(cause), &given).await?.0;
+        let mut others: Vec<AffectedPurchase> = self
+            .run_interactive_query(NamedQuery::Others(cause), &given)
+            .await?
+            .0;
         let ids: Vec<_> = others
             .iter()
             .map(|one| (None, one.order.as_ref()))
             .collect();
-        let names = self.names(&ids).await?;
+        let names = self.customer_details_by_ids(&ids).await?;
         for (one, names) in others.iter_mut().zip(names) {
             one.order_code = names.order_code;
         }

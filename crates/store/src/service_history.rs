@@ -9,28 +9,30 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::{Given, only};
-use guard::record_facts::RecordFacts;
+use super::reading::{SqlParameter, expect_single_row};
+use guard::record_facts::RecordWithHistory;
 use mapping::statement::Checked;
-use mapping::{Relation, Schema, Source};
+use mapping::{ColumnRoleSource, Relation, Schema};
 use monitor::store_error::StoreError;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time::Instant;
-use rehearsal::crash::{Crash, Survival};
+use rehearsal::crash::{CrashModel, CrashSurvival};
 use rehearsal::history::{
-    History, MappedTable, Operation, Outcome, Part, Row, TableColumn, UnfinishedRow,
+    MappedTable, OperationRowKind, Outcome, PaymentHistorySample, Row, SampledPaymentOperation,
+    TableColumn, UnfinishedRow,
 };
 
-/// The number of finished operations that are rehearsed.
-const SAMPLE: usize = 48;
+/// The number of finished payment operations that a rehearsal samples.
+const FINISHED_OPERATION_SAMPLE_SIZE: usize = 48;
 
-/// The number of unfinished rows of each table that show what finishing changes.
-const UNFINISHED: usize = 40;
+/// The number of unfinished rows that are sampled from each table, to show which columns change when a payment
+/// finishes.
+const UNFINISHED_ROW_SAMPLE_SIZE: usize = 40;
 
 #[derive(Deserialize)]
-struct Sampled {
+struct FinishedOperationSample {
     #[serde(flatten)]
     id: RecordId,
     payment: Option<PaymentId>,
@@ -38,8 +40,8 @@ struct Sampled {
 }
 
 #[derive(Deserialize)]
-struct Unfinished {
-    part: Part,
+struct UnfinishedRowSample {
+    part: OperationRowKind,
     created_at: Instant,
     has_charge: bool,
     #[serde(flatten)]
@@ -47,36 +49,41 @@ struct Unfinished {
 }
 
 #[derive(Deserialize)]
-struct StoredRow {
+struct SampledTableRow {
     row: Option<Row>,
     utc_offset: Option<i64>,
 }
 
-fn relation_of(part: Part) -> Relation {
+fn table_for_row_kind(part: OperationRowKind) -> Relation {
     match part {
-        Part::Record => Relation::IdempotencyKeys,
-        Part::Payment => Relation::Payments,
-        Part::Order => Relation::Orders,
+        OperationRowKind::Record => Relation::IdempotencyKeys,
+        OperationRowKind::Payment => Relation::Payments,
+        OperationRowKind::Order => Relation::Orders,
     }
 }
 
 impl PgStore {
-    /// Samples finished and unfinished rows. Operations that `unstuck` finished say nothing about the service, and are left out.
-    pub async fn history(&self) -> Result<History, StoreError> {
-        let bound = self.bound().await?;
+    /// Samples finished and unfinished rows for a rehearsal. Payment operations that `unstuck` finished say nothing
+    /// about the service, and are left out.
+    pub async fn sample_service_history(&self) -> Result<PaymentHistorySample, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
         let schema = &bound.schema;
-        let sampled: Vec<Sampled> = self.sample(schema, "finished", SAMPLE).await?;
+        let sampled: Vec<FinishedOperationSample> = self
+            .run_sampling_query(schema, "finished", FINISHED_OPERATION_SAMPLE_SIZE)
+            .await?;
         let ids: Vec<RecordId> = sampled.iter().map(|one| one.id.clone()).collect();
-        let facts = self.facts_of(&ids).await?;
+        let facts = self.load_records_with_history(&ids).await?;
         let operations = sampled.into_iter().zip(facts);
-        let mut history = History {
+        let mut history = PaymentHistorySample {
             file: schema.mapping().file.clone(),
             operations: operations
-                .filter_map(|(sampled, facts)| operation(&sampled, facts?))
+                .filter_map(|(sampled, facts)| operation_from_sample(&sampled, facts?))
                 .collect(),
-            ..History::default()
+            ..PaymentHistorySample::default()
         };
-        let unfinished: Vec<Unfinished> = match self.sample(schema, "unfinished", UNFINISHED).await
+        let unfinished: Vec<UnfinishedRowSample> = match self
+            .run_sampling_query(schema, "unfinished", UNFINISHED_ROW_SAMPLE_SIZE)
+            .await
         {
             Ok(unfinished) => unfinished,
             Err(why) => {
@@ -86,12 +93,12 @@ impl PgStore {
                 Vec::new()
             }
         };
-        for part in Part::ALL {
-            let Some(mut table) = mapped_table(schema, relation_of(part)) else {
+        for part in OperationRowKind::ALL {
+            let Some(mut table) = describe_mapped_table(schema, table_for_row_kind(part)) else {
                 continue;
             };
             if let Err(why) = self
-                .read_table(
+                .read_table_columns_and_rows(
                     schema,
                     part,
                     &mut table,
@@ -107,7 +114,7 @@ impl PgStore {
             }
             history.tables.insert(part, table);
         }
-        match self.record_problems().await {
+        match self.check_idempotency_mapping().await {
             Ok(problems) => {
                 history.broken_link = problems.broken_link.map(|link| (link.what, link.fix));
             }
@@ -115,21 +122,22 @@ impl PgStore {
                 "the link between payments and records, which could not be checked: {why}"
             )),
         }
-        history.crash = crash(schema, &history, &unfinished);
+        history.crash = infer_data_lost_in_crash(schema, &history, &unfinished);
         Ok(history)
     }
 
-    /// Adds the payment to each operation whose record is not linked to it, through the charge that it stores.
-    pub async fn add_payments_of_charges(
+    /// Adds the payment to each operation whose idempotency record is not linked to one, by matching the stored charge
+    /// id.
+    pub async fn link_payments_by_charge_id(
         &self,
-        history: &mut History,
+        history: &mut PaymentHistorySample,
         charges: &[Option<ProviderRef>],
     ) -> Result<(), StoreError> {
-        let bound = self.bound().await?;
-        let Ok(query) = bound.schema.rehearsal_query("payments_of_charges") else {
+        let bound = self.get_or_inspect_database().await?;
+        let Ok(query) = bound.schema.render_dry_run_query("payments_of_charges") else {
             return Ok(());
         };
-        let mut unpaired: Vec<(&mut Operation, &ProviderRef)> = history
+        let mut unpaired: Vec<(&mut SampledPaymentOperation, &ProviderRef)> = history
             .operations
             .iter_mut()
             .zip(charges)
@@ -139,95 +147,100 @@ impl PgStore {
         if unpaired.is_empty() {
             return Ok(());
         }
-        let given = Given::Texts(
+        let given = SqlParameter::Texts(
             unpaired
                 .iter()
                 .map(|(_, charge)| charge.to_string())
                 .collect(),
         );
-        let found: BTreeMap<ProviderRef, Row> = self.document(&query, &[given]).await?;
+        let found: BTreeMap<ProviderRef, Row> = self.fetch_json_document(&query, &[given]).await?;
         for (operation, charge) in &mut unpaired {
             let text = |name: &str| found.get(*charge)?.get(name)?.as_str();
             let record = &mut operation.detail.record;
             record.payment = text("payment").map(PaymentId::new);
             record.order = text("order").map(OrderId::new).or(record.order.take());
         }
-        let parts = [Part::Payment, Part::Order].into_iter();
+        let parts = [OperationRowKind::Payment, OperationRowKind::Order].into_iter();
         for part in parts.filter(|part| history.tables.contains_key(part)) {
             let paired = unpaired.iter_mut().map(|(operation, _)| &mut **operation);
-            self.add_rows(&bound.schema, part, paired.collect()).await?;
+            self.attach_rows_to_operations(&bound.schema, part, paired.collect())
+                .await?;
         }
         Ok(())
     }
 
-    async fn sample<T: DeserializeOwned>(
+    async fn run_sampling_query<T: DeserializeOwned>(
         &self,
         schema: &Schema,
         name: &str,
         most: usize,
     ) -> Result<Vec<T>, StoreError> {
-        let query = schema.rehearsal_query(name);
+        let query = schema.render_dry_run_query(name);
         let query = query.map_err(|why| StoreError::CannotAnswer { why })?;
-        parse(Value::Array(
-            self.documents(&query, &[Given::int(most)]).await?,
+        parse_sampled_json(Value::Array(
+            self.fetch_rehearsal_rows(&query, &[SqlParameter::int(most)])
+                .await?,
         ))
     }
 
-    async fn documents<T: crate::rows::Field>(
+    async fn fetch_rehearsal_rows<T: crate::rows::Field>(
         &self,
         query: &Checked,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
         let time = self.options.audit_within;
-        self.read_interactive(time, "reading finished payments", async |reading| {
-            reading.ask(query, given).await
+        self.run_interactive_read(time, "reading finished payments", async |reading| {
+            reading.run_query(query, given).await
         })
         .await
     }
 
-    pub(crate) async fn document<T: DeserializeOwned>(
+    pub(crate) async fn fetch_json_document<T: DeserializeOwned>(
         &self,
         query: &Checked,
-        given: &[Given],
+        given: &[SqlParameter],
     ) -> Result<T, StoreError> {
-        parse(only(self.documents(query, given).await?)?)
+        parse_sampled_json(expect_single_row(
+            self.fetch_rehearsal_rows(query, given).await?,
+        )?)
     }
 
-    async fn read_table(
+    async fn read_table_columns_and_rows(
         &self,
         schema: &Schema,
-        part: Part,
+        part: OperationRowKind,
         table: &mut MappedTable,
-        unfinished: &[Unfinished],
-        operations: &mut [Operation],
+        unfinished: &[UnfinishedRowSample],
+        operations: &mut [SampledPaymentOperation],
     ) -> Result<(), StoreError> {
-        let relation = relation_of(part);
+        let relation = table_for_row_kind(part);
         let Some(query) = schema.columns_query(relation) else {
             return Ok(());
         };
-        table.columns = self.document(&query, &[]).await?;
+        table.columns = self.fetch_json_document(&query, &[]).await?;
         for column in &mut table.columns {
-            column.role = role_of(schema, relation, column);
+            column.role = mapped_role_of_column(schema, relation, column);
         }
-        let own: Vec<&Unfinished> = unfinished.iter().filter(|one| one.part == part).collect();
+        let own: Vec<&UnfinishedRowSample> =
+            unfinished.iter().filter(|one| one.part == part).collect();
         let targets = own.iter().map(|one| one.ids.clone());
-        let rows = self.rows(schema, part, targets).await?;
-        let with_time = |(one, stored): (&Unfinished, StoredRow)| {
+        let rows = self.fetch_sampled_table_rows(schema, part, targets).await?;
+        let with_time = |(one, stored): (&UnfinishedRowSample, SampledTableRow)| {
             Some(UnfinishedRow {
                 values: stored.row?,
                 created_at: one.created_at,
             })
         };
         table.unfinished = own.into_iter().zip(rows).filter_map(with_time).collect();
-        self.add_rows(schema, part, operations.iter_mut().collect())
+        self.attach_rows_to_operations(schema, part, operations.iter_mut().collect())
             .await
     }
 
-    async fn add_rows(
+    async fn attach_rows_to_operations(
         &self,
         schema: &Schema,
-        part: Part,
-        operations: Vec<&mut Operation>,
+        part: OperationRowKind,
+        operations: Vec<&mut SampledPaymentOperation>,
     ) -> Result<(), StoreError> {
         let targets: Vec<Row> = operations
             .iter()
@@ -242,44 +255,50 @@ impl PgStore {
                 ])
             })
             .collect();
-        let rows = self.rows(schema, part, targets.into_iter()).await?;
+        let rows = self
+            .fetch_sampled_table_rows(schema, part, targets.into_iter())
+            .await?;
         for (operation, stored) in operations.into_iter().zip(rows) {
             operation.rows.extend(stored.row.map(|row| (part, row)));
-            if part != Part::Order && operation.utc_offset == 0 {
+            if part != OperationRowKind::Order && operation.utc_offset == 0 {
                 operation.utc_offset = stored.utc_offset.unwrap_or_default();
             }
         }
         Ok(())
     }
 
-    async fn rows(
+    async fn fetch_sampled_table_rows(
         &self,
         schema: &Schema,
-        part: Part,
+        part: OperationRowKind,
         targets: impl Iterator<Item = Row>,
-    ) -> Result<Vec<StoredRow>, StoreError> {
+    ) -> Result<Vec<SampledTableRow>, StoreError> {
         let numbered = targets.enumerate().map(|(n, mut target)| {
             target.insert("n".to_owned(), n.into());
             target
         });
         let targets: Vec<Row> = numbered.collect();
-        match schema.rows_query(relation_of(part)) {
+        match schema.operation_rows_query(table_for_row_kind(part)) {
             Some(query) if !targets.is_empty() => {
-                self.document(&query, &[Given::json(&targets)]).await
+                self.fetch_json_document(&query, &[SqlParameter::json(&targets)])
+                    .await
             }
             Some(_) | None => Ok(Vec::new()),
         }
     }
 }
 
-fn parse<T: DeserializeOwned>(document: Value) -> Result<T, StoreError> {
+fn parse_sampled_json<T: DeserializeOwned>(document: Value) -> Result<T, StoreError> {
     // The parser's own message would quote the row.
     serde_json::from_value(document).map_err(|_| StoreError::CannotAnswer {
         why: "a sampled row has no id or no valid time. Check `id`, `key` and `created_at` in the mapping".to_owned(),
     })
 }
 
-fn operation(sampled: &Sampled, facts: RecordFacts) -> Option<Operation> {
+fn operation_from_sample(
+    sampled: &FinishedOperationSample,
+    facts: RecordWithHistory,
+) -> Option<SampledPaymentOperation> {
     let record = &facts.detail.record;
     let is_sampled_payment = sampled.payment.is_none() || sampled.payment == record.payment;
     let outcome = match (&record.payment_status, sampled.outcome) {
@@ -289,7 +308,7 @@ fn operation(sampled: &Sampled, facts: RecordFacts) -> Option<Operation> {
         (None, outcome) => outcome,
     };
     let is_services = facts.resumes.is_empty() && record.status == RecordStatus::Done;
-    (is_sampled_payment && is_services).then(|| Operation {
+    (is_sampled_payment && is_services).then(|| SampledPaymentOperation {
         outcome,
         detail: facts.detail,
         rows: BTreeMap::new(),
@@ -297,22 +316,22 @@ fn operation(sampled: &Sampled, facts: RecordFacts) -> Option<Operation> {
     })
 }
 
-fn mapped_table(schema: &Schema, relation: Relation) -> Option<MappedTable> {
+fn describe_mapped_table(schema: &Schema, relation: Relation) -> Option<MappedTable> {
     let table = schema.mapping().tables.get(&relation)?;
     let roles = table
         .roles
         .iter()
         .map(|(role, placed)| (role.clone(), placed.line));
-    let is_select = schema.whole_name(relation).is_empty();
+    let is_select = schema.qualified_table_name(relation).is_empty();
     // An order that is its own payment has no second row.
     if relation == Relation::Orders
-        && schema.whole_name(relation) == schema.whole_name(Relation::Payments)
+        && schema.qualified_table_name(relation) == schema.qualified_table_name(Relation::Payments)
     {
         return None;
     }
     let statuses = ["paid", "succeeded"]
         .into_iter()
-        .filter_map(|state| table.source(state));
+        .filter_map(|state| table.column_role_source(state));
     Some(MappedTable {
         name: if is_select {
             relation.as_str()
@@ -323,39 +342,60 @@ fn mapped_table(schema: &Schema, relation: Relation) -> Option<MappedTable> {
         lines: roles.chain([("from".to_owned(), table.line)]).collect(),
         has_triggers: schema.has_triggers(relation),
         own_key: table
-            .source("idempotency_key")
-            .and_then(|key| key.words().first())
+            .column_role_source("idempotency_key")
+            .and_then(|key| key.column_names_or_status_values().first())
             .cloned(),
-        paid_statuses: statuses.flat_map(Source::words).cloned().collect(),
+        paid_statuses: statuses
+            .flat_map(ColumnRoleSource::column_names_or_status_values)
+            .cloned()
+            .collect(),
         ..MappedTable::default()
     })
 }
 
-/// The role that is this column alone. Where a column has two, the later meaning counts, as with a lease that becomes an expiry.
-fn role_of(schema: &Schema, relation: Relation, column: &TableColumn) -> Option<String> {
+/// Returns the role, such as `provider_ref`, that the table mapping gives to this column alone. If a column has two
+/// roles, the later one counts, as with a lease that becomes an expiry.
+fn mapped_role_of_column(
+    schema: &Schema,
+    relation: Relation,
+    column: &TableColumn,
+) -> Option<String> {
     let table = schema.mapping().tables.get(&relation)?;
     let mut roles = relation
-        .roles()
+        .column_roles()
         .iter()
         .rev()
-        .filter(|(_, kind, _)| kind.names_column());
-    let (role, ..) = roles.find(|(role, ..)| match table.source(role) {
-        Some(Source::Parts(parts)) => parts.values().flatten().any(|name| *name == column.name),
-        Some(source) => source.words().contains(&column.name),
+        .filter(|(_, kind, _)| kind.refers_to_column());
+    let (role, ..) = roles.find(|(role, ..)| match table.column_role_source(role) {
+        Some(ColumnRoleSource::Parts(parts)) => {
+            parts.values().flatten().any(|name| *name == column.name)
+        }
+        Some(source) => source
+            .column_names_or_status_values()
+            .contains(&column.name),
         None => false,
     })?;
     // A link by the charge's id is written as late as that id.
     let is_charge = table
-        .source("provider_ref")
-        .is_some_and(|source| source.words().contains(&column.name));
+        .column_role_source("provider_ref")
+        .is_some_and(|source| {
+            source
+                .column_names_or_status_values()
+                .contains(&column.name)
+        });
     Some(if is_charge { "provider_ref" } else { role }.to_owned())
 }
 
-/// A crash loses the charge's id unless the service stores it first, as it does with a checkout session.
-fn crash(schema: &Schema, history: &History, unfinished: &[Unfinished]) -> Crash {
+/// Infers what a crash of the service would lose. It loses the charge's id unless the service stores that first, as it
+/// does with a checkout session.
+fn infer_data_lost_in_crash(
+    schema: &Schema,
+    history: &PaymentHistorySample,
+    unfinished: &[UnfinishedRowSample],
+) -> CrashModel {
     let is_payment_first =
         schema.is_mapped("payments.unfinished") || !schema.is_mapped("idempotency_keys");
-    let stores_id_first = |part: Part| {
+    let stores_id_first = |part: OperationRowKind| {
         let own = unfinished.iter().filter(|one| one.part == part);
         let columns = history
             .tables
@@ -371,13 +411,16 @@ fn crash(schema: &Schema, history: &History, unfinished: &[Unfinished]) -> Crash
         }
     };
     let is_kept = |role: &str| {
-        Survival::kept_if(is_payment_first || schema.is_mapped(&format!("idempotency_keys.{role}")))
+        CrashSurvival::kept_if(
+            is_payment_first || schema.is_mapped(&format!("idempotency_keys.{role}")),
+        )
     };
-    Crash {
-        provider_id: Survival::kept_if(
-            stores_id_first(Part::Record) || (is_payment_first && stores_id_first(Part::Payment)),
+    CrashModel {
+        provider_id: CrashSurvival::kept_if(
+            stores_id_first(OperationRowKind::Record)
+                || (is_payment_first && stores_id_first(OperationRowKind::Payment)),
         ),
-        payment_row: Survival::kept_if(is_payment_first),
+        payment_row: CrashSurvival::kept_if(is_payment_first),
         order: is_kept("order_id"),
         amount: is_kept("amount"),
         has_lease: schema.has_lease(),

@@ -1,21 +1,24 @@
 //! Lists the open payments that put no money at risk, which a poll only counts.
 
-use crate::locked;
+use crate::lock_ignoring_poison;
 use crate::postgres::PgStore;
-use crate::reading::Given;
+use crate::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::record::Record;
 
 impl PgStore {
     /// Reads the newest open payments that put no money at risk, oldest first.
-    pub async fn set_aside_payments(&self) -> Result<Vec<Record>, StoreError> {
-        let open_payments = locked(&self.shared_state).open_payments();
+    pub async fn open_payments_not_at_risk(&self) -> Result<Vec<Record>, StoreError> {
+        let open_payments = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
         let given = [
-            Given::Int(self.options.page),
-            Given::int(self.options.policy.stuck_after.0),
-            Given::json(&open_payments),
+            SqlParameter::Int(self.options.page),
+            SqlParameter::int(self.options.policy.stuck_after.0),
+            SqlParameter::json(&open_payments),
         ];
-        Ok(self.ask(NamedQuery::SetAside, &given).await?.0)
+        Ok(self
+            .run_interactive_query(NamedQuery::SetAside, &given)
+            .await?
+            .0)
     }
 }

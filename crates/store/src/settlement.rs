@@ -10,44 +10,46 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::act::call::{Answered, CallOutcome, Failed, call};
+use super::act::call::{
+    GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guarded_function,
+};
 use super::options::StoreOptions;
 use super::postgres::PgStore;
 use super::reading;
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, Operator, ProviderName};
 use payments::money::Totals;
-use payments::settlement::{BreakKind, Report};
+use payments::settlement::{BreakKind, LoadedSettlementReport};
 use pgconnect::Session;
 
-/// The timeout for one batch, or for comparing a whole report. It is long because a report can have
-/// a million lines.
-pub const LOAD_TIMEOUT: Duration = Duration::from_mins(10);
+/// The timeout for storing one batch of a settlement report's lines, or for comparing the whole report. It is long
+/// because a report can have a million lines.
+pub const REPORT_LOAD_TIMEOUT: Duration = Duration::from_mins(10);
 
 impl PgStore {
     /// Returns the same store with timeouts that are long enough for a large report.
     #[must_use]
-    pub fn for_reports(self) -> Self {
+    pub fn with_report_load_timeout(self) -> Self {
         Self::new(StoreOptions {
-            act_within: LOAD_TIMEOUT,
+            act_within: REPORT_LOAD_TIMEOUT,
             ..self.options
         })
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Load(i64);
+pub struct ReportLoadId(i64);
 
 #[derive(Debug)]
-pub enum Begun {
-    Loading(Load),
-    /// The same file was loaded before: what it came to.
-    LoadedBefore(Box<Settled>),
+pub enum ReportLoadStartOutcome {
+    Loading(ReportLoadId),
+    /// The same file was loaded before. This holds the result of that load.
+    LoadedBefore(Box<ReportLoadSummary>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
-pub struct Settled {
-    pub report: Report,
+pub struct ReportLoadSummary {
+    pub report: LoadedSettlementReport,
     pub breaks: BTreeMap<String, u64>,
     /// The number of lines of each kind that is never compared, such as `fee`.
     pub skipped: BTreeMap<String, u64>,
@@ -59,7 +61,7 @@ pub struct Settled {
 
 /// A request to take back a loaded report.
 #[derive(Debug, Clone, Copy, serde::Serialize)]
-pub struct Withdrawal<'a> {
+pub struct ReportWithdrawalRequest<'a> {
     /// The report's file name, or at least eight digits of its hash.
     pub report: &'a str,
     pub provider: Option<&'a str>,
@@ -68,15 +70,16 @@ pub struct Withdrawal<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
-pub struct Withdrawn {
+pub struct ReportWithdrawalResult {
     pub log: LogId,
     /// A sentence that names the report.
     pub what: String,
 }
 
-impl Settled {
-    /// How many charges name nothing by which they could be ours: they were not compared, which is no agreement.
-    pub fn not_compared(&self) -> u64 {
+impl ReportLoadSummary {
+    /// Returns the number of charges that have no id by which they could be matched to our payments. They were not
+    /// compared, so they do not count as matching.
+    pub fn uncompared_charge_count(&self) -> u64 {
         let missing = self
             .breaks
             .get(BreakKind::Missing.as_str())
@@ -90,32 +93,33 @@ impl Settled {
     }
 
     /// Returns the number of lines that were compared with our payments.
-    pub fn compared(&self) -> u64 {
-        let left_out = self.skipped.values().sum::<u64>() + self.not_compared();
+    pub fn compared_line_count(&self) -> u64 {
+        let left_out = self.skipped.values().sum::<u64>() + self.uncompared_charge_count();
         self.report.lines.saturating_sub(left_out)
     }
 }
 
 #[derive(Debug, thiserror::Error)]
-pub enum NotSettled {
+pub enum ReportStorageError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error("{0}")]
     Refused(String),
 }
 
-/// A connection on which a report is loaded.
-pub struct Settling<'s> {
+/// A database connection on which a settlement report is loaded.
+pub struct ReportLoadSession<'s> {
     store: &'s PgStore,
     line: Session,
     environment: String,
     operator: Operator,
 }
 
-impl<'s> Settling<'s> {
-    /// Connects, when anything may be written here at all.
+impl<'s> ReportLoadSession<'s> {
+    /// Opens a connection for loading reports. Fails unless schema `unstuck` is installed and records an environment,
+    /// since nothing may be written otherwise.
     pub async fn open(store: &'s PgStore, operator: Operator) -> Result<Self, StoreError> {
-        let bound = store.bound().await?;
+        let bound = store.get_or_inspect_database().await?;
         let place = bound.facts.environment.as_ref();
         let environment =
             place
@@ -127,84 +131,102 @@ impl<'s> Settling<'s> {
                 })?;
         Ok(Self {
             store,
-            line: reading::open(&store.options).await?,
+            line: reading::open_console_session(&store.options).await?,
             environment,
             operator,
         })
     }
 
-    /// Begins a load. The same file, by its hash, is loaded once for each provider.
-    pub async fn begin(
+    /// Begins loading a settlement report. The same file, by its hash, is loaded once for each provider.
+    pub async fn begin_load(
         &mut self,
         provider: &ProviderName,
         name: &str,
         hash: &str,
-    ) -> Result<Begun, NotSettled> {
+    ) -> Result<ReportLoadStartOutcome, ReportStorageError> {
         let order = json!({"step": "begin", "provider": provider, "name": name, "hash": hash});
-        let response = self.send(order).await?;
+        let response = self.call_settlement_sql_function(order).await?;
         match response.get("number").and_then(Value::as_i64) {
-            Some(load) => Ok(Begun::Loading(Load(load))),
-            None => Ok(Begun::LoadedBefore(Box::new(parse(response)?))),
+            Some(load) => Ok(ReportLoadStartOutcome::Loading(ReportLoadId(load))),
+            None => Ok(ReportLoadStartOutcome::LoadedBefore(Box::new(
+                parse_report_load_response(response)?,
+            ))),
         }
     }
 
-    pub async fn rows(&mut self, load: Load, rows: Vec<Value>) -> Result<(), NotSettled> {
-        self.send(json!({"step": "rows", "number": load.0, "rows": rows}))
+    pub async fn stage_report_lines(
+        &mut self,
+        load: ReportLoadId,
+        rows: Vec<Value>,
+    ) -> Result<(), ReportStorageError> {
+        self.call_settlement_sql_function(json!({"step": "rows", "number": load.0, "rows": rows}))
             .await
             .map(|_| ())
     }
 
     /// Compares the whole report with the payments, and makes it visible.
-    pub async fn finish(
+    pub async fn finish_load(
         &mut self,
-        load: Load,
+        load: ReportLoadId,
         lines: u64,
         stated: Option<&Totals>,
-    ) -> Result<Settled, NotSettled> {
+    ) -> Result<ReportLoadSummary, ReportStorageError> {
         let response = self
-            .send(json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}))
+            .call_settlement_sql_function(
+                json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}),
+            )
             .await?;
-        parse(response)
+        parse_report_load_response(response)
     }
 
-    /// Makes a report count nowhere, and writes that to the audit log. Its rows are kept.
-    pub async fn withdraw(&mut self, withdrawal: Withdrawal<'_>) -> Result<Withdrawn, NotSettled> {
+    /// Withdraws a report, so that it is no longer used anywhere, and writes that to the audit log. Its rows are kept.
+    pub async fn withdraw_report(
+        &mut self,
+        withdrawal: ReportWithdrawalRequest<'_>,
+    ) -> Result<ReportWithdrawalResult, ReportStorageError> {
         let mut order = json!(withdrawal);
         if let Value::Object(order) = &mut order {
             order.insert("step".to_owned(), json!("withdraw"));
         }
-        parse(self.send(order).await?)
+        parse_report_load_response(self.call_settlement_sql_function(order).await?)
     }
 
     pub async fn close(self) {
         self.line.close().await;
     }
 
-    async fn send(&mut self, mut order: Value) -> Result<Value, NotSettled> {
+    async fn call_settlement_sql_function(
+        &mut self,
+        mut order: Value,
+    ) -> Result<Value, ReportStorageError> {
         if let Value::Object(order) = &mut order {
             order.insert("environment".to_owned(), json!(self.environment));
             order.insert("operator".to_owned(), json!(self.operator));
         }
-        match call(self.store, &mut self.line, "do_settle", order).await {
-            Ok(Answered {
-                word: CallOutcome::Done,
+        match call_guarded_function(self.store, &mut self.line, "do_settle", order).await {
+            Ok(GuardedCallResponse {
+                word: GuardedCallOutcome::Done,
                 read_back,
                 ..
             }) => Ok(read_back.unwrap_or(Value::Null)),
-            Ok(Answered { why, .. }) => {
-                Err(NotSettled::Refused(why.unwrap_or_else(|| {
+            Ok(GuardedCallResponse { why, .. }) => {
+                Err(ReportStorageError::Refused(why.unwrap_or_else(|| {
                     "the database refused the report".to_owned()
                 })))
             }
-            Err(Failed::Nothing(why) | Failed::Conflict(why)) => Err(NotSettled::Refused(why)),
+            Err(GuardedCallError::Nothing(why) | GuardedCallError::Conflict(why)) => {
+                Err(ReportStorageError::Refused(why))
+            }
             // What was staged stays unseen; the file can be loaded again.
-            Err(Failed::Lost(why)) => Err(StoreError::Unreachable { why }.into()),
+            Err(GuardedCallError::Lost(why)) => Err(StoreError::Unreachable { why }.into()),
         }
     }
 }
 
-fn parse<T: serde::de::DeserializeOwned>(response: Value) -> Result<T, NotSettled> {
+fn parse_report_load_response<T: serde::de::DeserializeOwned>(
+    response: Value,
+) -> Result<T, ReportStorageError> {
     serde_json::from_value(response).map_err(|why| {
-        NotSettled::Refused(format!("the database's response cannot be read: {why}"))
+        ReportStorageError::Refused(format!("the database's response cannot be read: {why}"))
     })
 }

@@ -1,30 +1,34 @@
 //! Reads the version of schema `unstuck` in a database.
 
-use super::reading::{Reading, Request, only};
+use super::reading::{ReadOnlyConnection, StatementRequest, expect_single_row};
 use crate::rows;
-use mapping::profile::Installed;
+use mapping::profile::SchemaInstallLevel;
 use monitor::store_error::StoreError;
 
-/// The version that this program installs. Each one before it has a migration in `queries/install/migrations`.
-pub const CURRENT: i32 = 4;
+/// The version of schema `unstuck` that this program installs. Each earlier one has a migration in
+/// `queries/install/migrations`.
+pub const CURRENT_SCHEMA_VERSION: i32 = 4;
 
-/// The catalogue is asked, because a login need not have any right in the schema. Versions 1 and 2 stored no number.
-const TRACES: &str = include_str!("version.sql");
+/// Finds the signs of an installation in the catalogue, because a login need not have any privilege in the schema.
+/// Versions 1 and 2 stored no version number.
+const INSTALLATION_MARKERS_SQL: &str = include_str!("version.sql");
 
-const NUMBER: &str = "SELECT coalesce(max(v.version), 0) AS version FROM unstuck.schema_version v";
+const VERSION_NUMBER_SQL: &str =
+    "SELECT coalesce(max(v.version), 0) AS version FROM unstuck.schema_version v";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SchemaVersion {
     Missing,
-    /// It can be read as far as it goes. Nothing is changed before `unstuck install --apply`.
+    /// An earlier release installed the schema. What it has can be read, but changes are refused until
+    /// `unstuck install --apply` is run.
     Older(i32),
     Current,
-    /// A later release installed it. Nothing is changed with this one.
+    /// A later release installed the schema, so this release refuses changes.
     Newer(i32),
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
-struct Traces {
+struct InstallationMarkers {
     is_installed: bool,
     has_target: bool,
     has_reports: bool,
@@ -32,60 +36,70 @@ struct Traces {
     may_read_number: bool,
 }
 
-rows! { Traces { is_installed, has_target, has_reports, has_number, may_read_number } }
+rows! { InstallationMarkers { is_installed, has_target, has_reports, has_number, may_read_number } }
 
-pub(crate) fn first_request() -> Request {
-    Request::own(TRACES, &[])
+pub(crate) fn installation_markers_request() -> StatementRequest {
+    StatementRequest::catalogue_query(INSTALLATION_MARKERS_SQL, &[])
 }
 
-/// Returns the version, and how much of the schema the queries can read.
-pub(crate) async fn read(reading: &mut Reading) -> Result<(SchemaVersion, Installed), StoreError> {
-    let traces: Traces = only(reading.own(TRACES, &[]).await?)?;
+/// Returns the installed version of schema `unstuck`, and how much of the schema the queries can read.
+pub(crate) async fn read_schema_version(
+    reading: &mut ReadOnlyConnection,
+) -> Result<(SchemaVersion, SchemaInstallLevel), StoreError> {
+    let traces: InstallationMarkers = expect_single_row(
+        reading
+            .query_catalogue(INSTALLATION_MARKERS_SQL, &[])
+            .await?,
+    )?;
     let number = if traces.may_read_number {
-        only(reading.own(NUMBER, &[]).await?)?
+        expect_single_row(reading.query_catalogue(VERSION_NUMBER_SQL, &[]).await?)?
     } else {
-        CURRENT
+        CURRENT_SCHEMA_VERSION
     };
     Ok(match traces {
-        Traces {
+        InstallationMarkers {
             is_installed: false,
             ..
-        } => (SchemaVersion::Missing, Installed::No),
-        Traces {
+        } => (SchemaVersion::Missing, SchemaInstallLevel::No),
+        InstallationMarkers {
             has_number: true,
             may_read_number: false,
             ..
-        } => (SchemaVersion::Current, Installed::Hidden),
-        Traces {
+        } => (SchemaVersion::Current, SchemaInstallLevel::Hidden),
+        InstallationMarkers {
             has_number: true, ..
-        } if number > CURRENT => (SchemaVersion::Newer(number), Installed::Current),
+        } if number > CURRENT_SCHEMA_VERSION => {
+            (SchemaVersion::Newer(number), SchemaInstallLevel::Current)
+        }
         // Version 4 changed only functions, so every query can read version 3.
-        Traces {
+        InstallationMarkers {
             has_number: true, ..
-        } if number < CURRENT => (SchemaVersion::Older(number), Installed::Current),
-        Traces {
+        } if number < CURRENT_SCHEMA_VERSION => {
+            (SchemaVersion::Older(number), SchemaInstallLevel::Current)
+        }
+        InstallationMarkers {
             has_number: true, ..
-        } => (SchemaVersion::Current, Installed::Current),
-        Traces {
+        } => (SchemaVersion::Current, SchemaInstallLevel::Current),
+        InstallationMarkers {
             has_target: false, ..
-        } => (SchemaVersion::Older(1), Installed::LogOnly),
-        Traces {
+        } => (SchemaVersion::Older(1), SchemaInstallLevel::LogOnly),
+        InstallationMarkers {
             has_reports: false, ..
-        } => (SchemaVersion::Older(2), Installed::Log),
-        Traces { .. } => (SchemaVersion::Older(2), Installed::Reports),
+        } => (SchemaVersion::Older(2), SchemaInstallLevel::Log),
+        InstallationMarkers { .. } => (SchemaVersion::Older(2), SchemaInstallLevel::Reports),
     })
 }
 
 impl SchemaVersion {
     /// Returns why this release refuses changes with this schema version, and what to do.
-    pub fn mismatch(self) -> Option<String> {
+    pub fn version_mismatch_message(self) -> Option<String> {
         match self {
             Self::Missing | Self::Current => None,
             Self::Older(version) => Some(format!(
-                "Schema unstuck has version {version}, and this release uses version {CURRENT}. To upgrade it, run unstuck install --apply"
+                "Schema unstuck has version {version}, and this release uses version {CURRENT_SCHEMA_VERSION}. To upgrade it, run unstuck install --apply"
             )),
             Self::Newer(version) => Some(format!(
-                "Schema unstuck has version {version}, and this release knows only version {CURRENT}. Use a newer unstuck"
+                "Schema unstuck has version {version}, and this release knows only version {CURRENT_SCHEMA_VERSION}. Use a newer unstuck"
             )),
         }
     }

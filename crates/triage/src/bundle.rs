@@ -2,31 +2,31 @@
 
 use serde_json::{Number, Value};
 
-use crate::case::file::{self, FromFile, NoCase};
-use strict::Strict;
+use crate::case::file::{self, ParsedSupportCaseFile, SupportCaseParseError};
+use strict::JsonWithUniqueKeys;
 
 mod strict;
 
-/// The largest bundle that is read, in bytes. Ten thousand rows of a kind need less than a tenth of it.
-pub const LARGEST: u64 = 64 * 1024 * 1024;
+/// The maximum size of an evidence bundle file, in bytes. Ten thousand rows of one kind need less than a tenth of it.
+pub const MAX_EVIDENCE_BUNDLE_BYTES: u64 = 64 * 1024 * 1024;
 
 /// The maximum total number of values, rows and lists in a bundle. They are counted before parsing,
 /// because a million empty rows are small in a file and large in memory.
-pub const MOST_PIECES: usize = 1_000_000;
+pub const MAX_EVIDENCE_BUNDLE_VALUES: usize = 1_000_000;
 
 /// The maximum length of a parse error in characters. Parsers often quote the whole line.
-const LONGEST_WHY: usize = 600;
+const MAX_PARSE_ERROR_CHARS: usize = 600;
 
 #[derive(Debug, thiserror::Error)]
-pub enum NoBundle {
+pub enum EvidenceBundleReadError {
     /// The file cannot be opened or read.
     #[error("{file} cannot be read: {why}")]
     Unreadable { file: String, why: std::io::Error },
     /// The path is a folder, a pipe or a device.
     #[error("{0} is not a regular file. To read from a pipe, run unstuck triage --from -")]
     NoFile(String),
-    /// The file is larger than any case.
-    #[error("the bundle is larger than {} MiB. Reduce it to the rows of one support question", LARGEST / 1024 / 1024)]
+    /// The file exceeds the size limit of an evidence bundle.
+    #[error("the bundle is larger than {} MiB. Reduce it to the rows of one support question", MAX_EVIDENCE_BUNDLE_BYTES / 1024 / 1024)]
     TooLarge,
     #[error("the bundle is not a text file: byte {0} is not valid UTF-8")]
     NoText(usize),
@@ -35,67 +35,70 @@ pub enum NoBundle {
     NoDocument(String),
     /// A field has the wrong type or exceeds a size limit.
     #[error(transparent)]
-    NoCase(#[from] NoCase),
-    /// The bundle has too many values.
+    NoCase(#[from] SupportCaseParseError),
+    /// The evidence bundle has more values than the limit allows.
     #[error(
-        "the bundle has more than {MOST_PIECES} values. Reduce it to the rows of one support \
+        "the bundle has more than {MAX_EVIDENCE_BUNDLE_VALUES} values. Reduce it to the rows of one support \
      question"
     )]
     TooMuch,
 }
 
-pub fn from_bytes(bytes: Vec<u8>) -> Result<FromFile, NoBundle> {
-    if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > LARGEST {
-        return Err(NoBundle::TooLarge);
+pub fn parse_evidence_bundle_bytes(
+    bytes: Vec<u8>,
+) -> Result<ParsedSupportCaseFile, EvidenceBundleReadError> {
+    if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > MAX_EVIDENCE_BUNDLE_BYTES {
+        return Err(EvidenceBundleReadError::TooLarge);
     }
     let text = String::from_utf8(bytes)
-        .map_err(|error| NoBundle::NoText(error.utf8_error().valid_up_to()))?;
-    parse(&text)
+        .map_err(|error| EvidenceBundleReadError::NoText(error.utf8_error().valid_up_to()))?;
+    parse_evidence_bundle(&text)
 }
 
-/// Reads a case from its text: JSON when it begins like JSON, else TOML.
-pub fn parse(text: &str) -> Result<FromFile, NoBundle> {
+/// Parses a support case from the text of an evidence bundle, as JSON if it begins like JSON and otherwise as TOML.
+pub fn parse_evidence_bundle(text: &str) -> Result<ParsedSupportCaseFile, EvidenceBundleReadError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    if pieces(text) > MOST_PIECES {
-        return Err(NoBundle::TooMuch);
+    if value_count_upper_bound(text) > MAX_EVIDENCE_BUNDLE_VALUES {
+        return Err(EvidenceBundleReadError::TooMuch);
     }
-    let document = match Form::detect(text) {
-        Form::Json => serde_json::from_str(text)
-            .map(|Strict(document)| document)
-            .map_err(|why| not(&why))?,
-        Form::Toml => {
-            let table: toml::Table =
-                toml::from_str(&payments::text::with_line_feeds(text)).map_err(|why| not(&why))?;
-            from_toml(toml::Value::Table(table)).map_err(|why| not(&why))?
+    let document = match EvidenceBundleFormat::detect(text) {
+        EvidenceBundleFormat::Json => serde_json::from_str(text)
+            .map(|JsonWithUniqueKeys(document)| document)
+            .map_err(|why| bundle_syntax_error(&why))?,
+        EvidenceBundleFormat::Toml => {
+            let table: toml::Table = toml::from_str(&payments::text::convert_cr_line_endings(text))
+                .map_err(|why| bundle_syntax_error(&why))?;
+            toml_to_json(toml::Value::Table(table)).map_err(|why| bundle_syntax_error(&why))?
         }
     };
-    Ok(file::from_value(document)?)
+    Ok(file::parse_support_case_document(document)?)
 }
 
-fn not(why: &dyn std::fmt::Display) -> NoBundle {
+fn bundle_syntax_error(why: &dyn std::fmt::Display) -> EvidenceBundleReadError {
     let why = why.to_string();
-    let mut short: String = why.trim_end().chars().take(LONGEST_WHY).collect();
+    let mut short: String = why.trim_end().chars().take(MAX_PARSE_ERROR_CHARS).collect();
     if short.len() < why.trim_end().len() {
         short.push('…');
     }
-    NoBundle::NoDocument(short)
+    EvidenceBundleReadError::NoDocument(short)
 }
 
-/// Returns an upper bound on the number of values: each but the first follows one of these
-/// characters.
-fn pieces(text: &str) -> usize {
+/// Returns an upper bound on the number of values in a JSON or TOML text. Each value but the first follows an opening
+/// brace or bracket, a comma or an equals sign.
+fn value_count_upper_bound(text: &str) -> usize {
     text.bytes()
         .filter(|byte| matches!(byte, b'{' | b'[' | b',' | b'='))
         .count()
 }
 
-enum Form {
+enum EvidenceBundleFormat {
     Json,
     Toml,
 }
 
-impl Form {
-    /// A TOML bundle never begins with a brace; it may begin with `[[request]]`, which no JSON does.
+impl EvidenceBundleFormat {
+    /// Detects whether a text is JSON or TOML. A TOML bundle never begins with a brace, and it may begin with
+    /// `[[request]]`, which no JSON does.
     fn detect(text: &str) -> Self {
         let start = text.trim_start();
         let list = start.strip_prefix('[').map(str::trim_start);
@@ -109,7 +112,7 @@ impl Form {
 }
 
 /// Converts TOML to JSON. Unquoted TOML times become strings.
-fn from_toml(value: toml::Value) -> Result<Value, String> {
+fn toml_to_json(value: toml::Value) -> Result<Value, String> {
     Ok(match value {
         toml::Value::String(text) => Value::String(text),
         toml::Value::Integer(number) => Value::from(number),
@@ -118,12 +121,14 @@ fn from_toml(value: toml::Value) -> Result<Value, String> {
             .ok_or_else(|| format!("{number} is not a number"))?,
         toml::Value::Boolean(truth) => Value::Bool(truth),
         toml::Value::Datetime(at) => Value::String(at.to_string()),
-        toml::Value::Array(all) => {
-            Value::Array(all.into_iter().map(from_toml).collect::<Result<_, _>>()?)
-        }
+        toml::Value::Array(all) => Value::Array(
+            all.into_iter()
+                .map(toml_to_json)
+                .collect::<Result<_, _>>()?,
+        ),
         toml::Value::Table(all) => Value::Object(
             all.into_iter()
-                .map(|(name, value)| Ok((name, from_toml(value)?)))
+                .map(|(name, value)| Ok((name, toml_to_json(value)?)))
                 .collect::<Result<_, String>>()?,
         ),
     })

@@ -2,20 +2,20 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::case::is_keyless;
-use crate::zone::{ShopZone, local};
+use crate::case::is_keyless_payment_id;
+use crate::zone::{ShopZone, shop_local_time};
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::money::Money;
-use payments::names::PaymentNames;
+use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
 
 /// The maximum number of candidates that are listed for one search term. There may be more, also in
 /// other scopes.
-pub const MOST_CANDIDATES: usize = 50;
+pub const MAX_SEARCH_CANDIDATES: usize = 50;
 
 /// A candidate for an id a person typed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Candidate {
+pub struct PaymentSearchMatch {
     pub id: RecordId,
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
@@ -25,62 +25,72 @@ pub struct Candidate {
     /// The time of the payment, or of the record's creation.
     pub at: Option<Instant>,
     /// The kind of match.
-    pub matched: Matched,
+    pub matched: SearchMatchKind,
     #[serde(flatten)]
-    pub names: PaymentNames,
+    pub names: PaymentDisplayInfo,
 }
 
-impl Candidate {
-    /// The order as a customer would name it.
+impl PaymentSearchMatch {
+    /// Returns the order number that customers quote, or else the order id.
     pub fn order_number(&self) -> Option<&OrderId> {
         self.names.order_code.as_ref().or(self.order.as_ref())
     }
 
-    /// Whether it was found as the order that customers know by this text.
-    pub fn is_order_numbered(&self, text: &str) -> bool {
+    /// Whether this search result was found by its order, and this text is the order number that customers know.
+    pub fn is_found_by_order_number(&self, text: &str) -> bool {
         let bare = |text: &str| text.trim().trim_start_matches('#').to_lowercase();
         let number = self.order_number().map(|number| bare(number.as_str()));
         self.why == "order" && number == Some(bare(text))
     }
 
-    /// Whether it was found by the id of a payment, order or customer row, which customers do not see.
+    /// Whether this search result was found by the internal id of a payment, order or customer row, which customers do
+    /// not see.
     pub fn is_found_by_row_id(&self, text: &str) -> bool {
         ["order", "payment", "customer"].contains(&self.why.as_str())
-            && !self.is_order_numbered(text)
+            && !self.is_found_by_order_number(text)
     }
 
-    /// Whether its scope and key are those of an idempotency record.
-    pub fn has_record(&self) -> bool {
-        !is_keyless(&self.id)
+    /// Whether this search result has an idempotency record, and not just the placeholder id of a payment without a
+    /// key.
+    pub fn has_idempotency_record(&self) -> bool {
+        !is_keyless_payment_id(&self.id)
     }
 
-    /// Returns the reason why it may be another customer's payment. `asked` is the search text.
-    pub fn weakness(&self, asked: &str) -> Option<&'static str> {
+    /// Returns the reason why this search result may be another customer's payment. `asked` is the search text.
+    pub fn weak_match_reason(&self, asked: &str) -> Option<&'static str> {
         let is_number = asked.trim().bytes().all(|byte| byte.is_ascii_digit());
         match self.matched {
-            Matched::Id
+            SearchMatchKind::Id
                 if is_number
                     && self.names.order_code.is_some()
                     && self.is_found_by_row_id(asked) =>
             {
                 Some("That is no order number, and only an internal id equals it")
             }
-            Matched::Word => Some("A word of the message matches, but may mean something else"),
-            Matched::Amount => Some("Matched by amount and date only"),
-            Matched::Hint if self.why != "e-mail" => {
+            SearchMatchKind::Word => {
+                Some("A word of the message matches, but may mean something else")
+            }
+            SearchMatchKind::Amount => Some("Matched by amount and date only"),
+            SearchMatchKind::Hint if self.why != "e-mail" => {
                 Some("Matched by card digits, which many cards share")
             }
-            Matched::Id | Matched::Hint => None,
+            SearchMatchKind::Id | SearchMatchKind::Hint => None,
         }
     }
 }
 
 /// Formats the payments of one customer for a table: order, amount, time and status.
-pub fn customer_rows(payments: &[Candidate], zone: Option<&ShopZone>) -> Vec<[String; 4]> {
-    let row = |one: &Candidate| {
-        let at = one
-            .at
-            .map(|at| local(zone, at).0.format("%Y-%m-%d %H:%M").to_string());
+pub fn customer_payment_table_rows(
+    payments: &[PaymentSearchMatch],
+    zone: Option<&ShopZone>,
+) -> Vec<[String; 4]> {
+    let row = |one: &PaymentSearchMatch| {
+        let at = one.at.map(|at| {
+            shop_local_time(zone, at)
+                .0
+                .format("%Y-%m-%d %H:%M")
+                .to_string()
+        });
         [
             one.order_number().map(ToString::to_string),
             one.money.as_ref().map(ToString::to_string),
@@ -94,7 +104,7 @@ pub fn customer_rows(payments: &[Candidate], zone: Option<&ShopZone>) -> Vec<[St
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Matched {
+pub enum SearchMatchKind {
     /// By an id that the customer named.
     Id,
     /// By a word that an id happens to equal: the word may mean something else, or the given amount or day differs.

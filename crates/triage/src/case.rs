@@ -26,8 +26,8 @@ pub mod file;
 mod masked;
 mod serde_names;
 
-/// The default retention of keys.
-const RETENTION_HOURS: u32 = 24;
+/// The default time for which idempotency keys are kept, in hours.
+const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
 
 /// Everything known about one support question.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,16 +46,16 @@ pub struct Case {
     pub retention_s: Option<u64>,
     /// Whether an order may be paid more than once, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_paid: Option<OrderPaid>,
+    pub order_paid: Option<PaymentsAllowedPerOrder>,
     #[serde(rename = "request", skip_serializing_if = "Option::is_none")]
-    pub requests: Option<Vec<Request>>,
+    pub requests: Option<Vec<LoggedApiRequest>>,
     #[serde(rename = "record", skip_serializing_if = "Option::is_none")]
-    pub records: Option<Vec<KeyRecord>>,
+    pub records: Option<Vec<IdempotencyKeyRecord>>,
     #[serde(rename = "payment", skip_serializing_if = "Option::is_none")]
     pub payments: Option<Vec<PaymentRow>>,
     /// Logged changes of payments.
     #[serde(rename = "transition", skip_serializing_if = "Option::is_none")]
-    pub transitions: Option<Vec<Transition>>,
+    pub transitions: Option<Vec<PaymentStatusChange>>,
     #[serde(rename = "charge", skip_serializing_if = "Option::is_none")]
     pub charges: Option<Vec<Charge>>,
     /// Provider events that arrived.
@@ -66,7 +66,7 @@ pub struct Case {
     pub settlements: Option<Vec<SettlementLine>>,
     /// The recovery table's step for each record, if it was evaluated.
     #[serde(rename = "step", skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<RecordStep>,
+    pub steps: Vec<RecordRecoveryStep>,
     /// The keys that were not looked up, or whose look-up failed. The provider may have more
     /// charges for them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -83,10 +83,10 @@ pub struct Case {
     pub unattributed: Vec<Charge>,
     /// The customer's other orders of the same amount and the same minutes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub nearby: Vec<NearbyOrder>,
+    pub nearby: Vec<NearbyCustomerOrder>,
     /// The look-ups that were made for this answer, if any were asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub lookup: Option<LookupSummary>,
+    pub lookup: Option<ProviderLookupSummary>,
     /// The zone in which the reply names a day. Without one it is UTC.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<ShopZone>,
@@ -95,7 +95,7 @@ pub struct Case {
 /// A payment of another order of the same customer, and the verdict on that order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct NearbyOrder {
+pub struct NearbyCustomerOrder {
     pub payment: PaymentRow,
     /// Absent while the provider has not been asked about it.
     pub verdict: Option<Verdict>,
@@ -105,15 +105,15 @@ pub struct NearbyOrder {
 
 /// The field `lookup` of `triage --json`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LookupSummary {
-    pub outcome: LookupResult,
+pub struct ProviderLookupSummary {
+    pub outcome: ProviderLookupResult,
     /// Whether it counts as one of the two look-ups that prove absence.
     pub counts_as_proof: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum LookupResult {
+pub enum ProviderLookupResult {
     Found,
     NotFound,
     Unreachable,
@@ -122,7 +122,7 @@ pub enum LookupResult {
 /// Whether an order may be paid more than once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OrderPaid {
+pub enum PaymentsAllowedPerOrder {
     /// A second payment is a double charge.
     Once,
     /// Several times: renewals, split tender.
@@ -132,7 +132,7 @@ pub enum OrderPaid {
 /// A request that reached the API, and its response.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Request {
+pub struct LoggedApiRequest {
     pub at: Option<Instant>,
     /// The namespace of its key.
     pub scope: Option<Scope>,
@@ -159,7 +159,7 @@ pub struct Request {
 /// An idempotency record as it is now.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct KeyRecord {
+pub struct IdempotencyKeyRecord {
     /// The namespace of its key.
     pub scope: Option<Scope>,
     pub key: Option<Key>,
@@ -192,7 +192,7 @@ pub struct PaymentRow {
     pub order_code: Option<OrderId>,
     /// Present if the payment has succeeded and its order is not in the mapping's state `paid`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_state: Option<OrderState>,
+    pub order_state: Option<OrderStateDespitePayment>,
     /// The status of such an order, as the application writes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_status: Option<String>,
@@ -221,14 +221,14 @@ pub struct PaymentRow {
     pub timed_out: Option<bool>,
     /// The reason why its provider cannot be queried, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub coverage: Option<Coverage>,
+    pub coverage: Option<ProviderNotQueryableReason>,
 }
 
 /// What became of an order that is not in the state `paid` although its payment has succeeded. The
 /// most serious state comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OrderState {
+pub enum OrderStateDespitePayment {
     Missing,
     Cancelled,
     Unpaid,
@@ -244,9 +244,9 @@ pub enum OrderState {
     LaterStatus,
 }
 
-impl OrderState {
+impl OrderStateDespitePayment {
     /// Whether the customer is known to have no paid order.
-    pub fn is_unserved(self) -> bool {
+    pub fn is_missing_cancelled_or_unpaid(self) -> bool {
         matches!(self, Self::Missing | Self::Cancelled | Self::Unpaid)
     }
 }
@@ -254,7 +254,7 @@ impl OrderState {
 /// The reason why a payment cannot be looked up at any configured provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Coverage {
+pub enum ProviderNotQueryableReason {
     /// It involves no provider: a bank transfer, cash, a gift card.
     OtherMethod,
     /// Its provider is not in the configuration.
@@ -264,7 +264,7 @@ pub enum Coverage {
 /// A logged change of a payment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Transition {
+pub struct PaymentStatusChange {
     pub payment: Option<PaymentId>,
     /// The previous status. Absent for the first transition.
     #[serde(with = "serde_names::status")]
@@ -338,13 +338,13 @@ pub struct Charge {
 }
 
 impl Charge {
-    /// Its main id and its aliases.
+    /// Returns the charge's main id and its aliases.
     pub fn ids(&self) -> impl Iterator<Item = &ProviderRef> {
         self.provider_ref.iter().chain(&self.aliases)
     }
 
-    /// Whether this is one of its ids.
-    pub fn is(&self, id: &ProviderRef) -> bool {
+    /// Whether `id` is the charge's main id or one of its aliases.
+    pub fn has_id(&self, id: &ProviderRef) -> bool {
         self.ids().any(|own| own == id)
     }
 }
@@ -392,7 +392,7 @@ pub struct SettlementLine {
     #[serde(rename = "type")]
     pub kind: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub part: Option<LinePart>,
+    pub part: Option<SettlementLineRole>,
     /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
@@ -402,7 +402,7 @@ pub struct SettlementLine {
 /// The role of a report line that is neither a whole charge nor a real refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum LinePart {
+pub enum SettlementLineRole {
     /// One capture of an authorisation.
     Capture,
     /// Reverses the uncaptured part of an authorisation hold, or a debit that bounced.
@@ -412,7 +412,7 @@ pub enum LinePart {
 /// The next step for a record, according to the recovery table.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct RecordStep {
+pub struct RecordRecoveryStep {
     /// The namespace of its key.
     pub scope: Option<Scope>,
     pub key: Option<Key>,
@@ -428,7 +428,7 @@ pub struct RecordStep {
     pub instruction: Option<String>,
     /// The state of an attempt that took no money, where a calibrated look-up shows it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub attempt: Option<AttemptState>,
+    pub attempt: Option<UnpaidAttemptState>,
     /// A stored provider id that the provider does not know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_id: Option<ProviderRef>,
@@ -440,12 +440,12 @@ pub struct RecordStep {
     pub unanswered: Option<String>,
     /// How far the latest answered look-up has searched for the charges of the order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_search: Option<payments::evidence::OrderSearch>,
+    pub order_search: Option<payments::evidence::OrderChargeSearchCoverage>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum AttemptState {
+pub enum UnpaidAttemptState {
     /// It was cancelled, expired or declined, or it never reached the provider.
     Over,
     /// The provider waits for the customer.
@@ -456,51 +456,57 @@ pub enum AttemptState {
 macro_rules! of_record {
     ($($row:ident),*) => {$(
         impl $row {
-            /// The record it is about, when both scope and key are known.
+            /// Returns the id of the idempotency record that this row is about, if both scope and key are known.
             pub fn record_id(&self) -> Option<RecordId> {
                 Some(RecordId { scope: self.scope.clone()?, key: self.key.clone()? })
             }
 
-            pub fn is_of(&self, record: &RecordId) -> bool {
+            pub fn belongs_to_record(&self, record: &RecordId) -> bool {
                 self.scope.as_ref() == Some(&record.scope) && self.key.as_ref() == Some(&record.key)
             }
         }
     )*};
 }
 
-of_record!(Request, KeyRecord, PaymentRow, RecordStep);
+of_record!(
+    LoggedApiRequest,
+    IdempotencyKeyRecord,
+    PaymentRow,
+    RecordRecoveryStep
+);
 
 impl PaymentRow {
     /// Returns the payment's id for use in a sentence, or a placeholder if it has none.
-    pub fn name(&self) -> &str {
+    pub fn id_for_display(&self) -> &str {
         self.id.as_ref().map_or("without an id", PaymentId::as_str)
     }
 
-    /// Whether it is in the mapping's `refunded` state. Nothing acts on that state, so it has no status of its own.
+    /// Whether the payment is in the table mapping's `refunded` state. Nothing acts on that state, so it has no
+    /// `PaymentStatus` of its own.
     pub fn is_refunded(&self) -> bool {
         matches!(&self.status, Some(PaymentStatus::Unrecognised(word)) if word == "refunded")
     }
 }
 
 impl Case {
-    /// Returns the links to its charges in the provider's dashboard, first those that moved money.
+    /// Returns the links to the case's charges in the provider's dashboard, first those that moved money.
     pub fn dashboard_links(&self) -> Vec<&str> {
         let mut charges: Vec<&Charge> = self.charges.iter().flatten().collect();
-        charges.sort_by_key(|charge| !charge.class.is_some_and(Class::moved_money));
+        charges.sort_by_key(|charge| !charge.class.is_some_and(Class::has_ever_moved_money));
         let links = charges
             .into_iter()
             .map(|charge| charge.dashboard.as_deref());
         links.flatten().collect()
     }
 
-    /// The time of its first payment, or else the time at which it was read.
-    pub fn began_at(&self) -> Option<Instant> {
+    /// Returns the time of the case's first payment, or else the time at which the case was read.
+    pub fn first_payment_time(&self) -> Option<Instant> {
         let rows = self.payments.iter().flatten();
         rows.filter_map(|row| row.created_at).min().or(self.now)
     }
 
-    /// The keys of its payments and records, each once.
-    pub fn keys(&self) -> BTreeSet<RecordId> {
+    /// Returns the distinct idempotency keys of the case's payments and records.
+    pub fn idempotency_keys(&self) -> BTreeSet<RecordId> {
         let payments = self
             .payments
             .iter()
@@ -511,14 +517,15 @@ impl Case {
                 self.records
                     .iter()
                     .flatten()
-                    .filter_map(KeyRecord::record_id),
+                    .filter_map(IdempotencyKeyRecord::record_id),
             )
             .collect()
     }
 
-    /// The keys to ask the provider about: its own, then those of the nearby orders.
-    pub fn keys_to_ask(&self) -> Vec<RecordId> {
-        let own = self.keys();
+    /// Returns the idempotency keys to look up at the provider: the support case's own, then those of the customer's
+    /// other orders from the same minutes.
+    pub fn keys_to_look_up(&self) -> Vec<RecordId> {
+        let own = self.idempotency_keys();
         let nearby: BTreeSet<RecordId> = self
             .nearby
             .iter()
@@ -527,21 +534,30 @@ impl Case {
         own.iter().chain(nearby.difference(&own)).cloned().collect()
     }
 
-    /// Whether the key belongs to a nearby order only.
-    pub fn is_nearby(&self, id: &RecordId) -> bool {
-        self.nearby.iter().any(|nearby| nearby.payment.is_of(id)) && !self.keys().contains(id)
+    /// Whether the idempotency key belongs only to another order that the customer placed within minutes.
+    pub fn is_key_of_nearby_order(&self, id: &RecordId) -> bool {
+        self.nearby
+            .iter()
+            .any(|nearby| nearby.payment.belongs_to_record(id))
+            && !self.idempotency_keys().contains(id)
     }
 
-    /// Whether every payment of the key involves no provider.
-    pub fn is_other_method(&self, id: &RecordId) -> bool {
-        let rows = || self.payments.iter().flatten().filter(|row| row.is_of(id));
-        rows().next().is_some() && rows().all(|row| row.coverage == Some(Coverage::OtherMethod))
+    /// Whether all payments with this idempotency key use a method that involves no provider, such as cash.
+    pub fn is_offline_payment_key(&self, id: &RecordId) -> bool {
+        let rows = || {
+            self.payments
+                .iter()
+                .flatten()
+                .filter(|row| row.belongs_to_record(id))
+        };
+        rows().next().is_some()
+            && rows().all(|row| row.coverage == Some(ProviderNotQueryableReason::OtherMethod))
     }
 
-    /// Adds the rows of another order. A source that is missing from either case is missing from
-    /// the result.
-    pub fn extend(&mut self, other: Self) {
-        fn both<T: PartialEq>(one: &mut Option<Vec<T>>, other: Option<Vec<T>>) {
+    /// Adds the rows of another order's support case. An evidence source that is missing from either case is missing
+    /// from the result.
+    pub fn merge_case(&mut self, other: Self) {
+        fn merge_evidence_rows<T: PartialEq>(one: &mut Option<Vec<T>>, other: Option<Vec<T>>) {
             *one = one.take().zip(other).map(|(mut one, other)| {
                 for row in other {
                     if !one.contains(&row) {
@@ -551,33 +567,33 @@ impl Case {
                 one
             });
         }
-        both(&mut self.requests, other.requests);
-        both(&mut self.records, other.records);
-        both(&mut self.payments, other.payments);
-        both(&mut self.transitions, other.transitions);
-        both(&mut self.charges, other.charges);
-        both(&mut self.webhooks, other.webhooks);
-        both(&mut self.settlements, other.settlements);
+        merge_evidence_rows(&mut self.requests, other.requests);
+        merge_evidence_rows(&mut self.records, other.records);
+        merge_evidence_rows(&mut self.payments, other.payments);
+        merge_evidence_rows(&mut self.transitions, other.transitions);
+        merge_evidence_rows(&mut self.charges, other.charges);
+        merge_evidence_rows(&mut self.webhooks, other.webhooks);
+        merge_evidence_rows(&mut self.settlements, other.settlements);
         self.steps.extend(other.steps);
         self.not_asked.extend(other.not_asked);
         self.cut.extend(other.cut);
         self.nearby.extend(other.nearby);
     }
 
-    /// Returns the retention of keys.
-    pub fn retention(&self) -> Seconds {
-        let hours = u64::from(self.retention_hours.unwrap_or(RETENTION_HOURS));
+    /// Returns the time for which idempotency keys are kept.
+    pub fn key_retention(&self) -> Seconds {
+        let hours = u64::from(self.retention_hours.unwrap_or(DEFAULT_KEY_RETENTION_HOURS));
         Seconds(self.retention_s.unwrap_or(hours.saturating_mul(3_600)))
     }
 }
 
 /// An amount and its currency, when both are known.
-pub fn money(amount: Option<i64>, currency: Option<&String>) -> Option<Money> {
+pub fn money_if_known(amount: Option<i64>, currency: Option<&String>) -> Option<Money> {
     Some(Money::new(amount?, currency?))
 }
 
-/// Whether the id stands for a payment that has no idempotency key.
-pub fn is_keyless(id: &RecordId) -> bool {
+/// Whether the record id is the placeholder for a payment that has no idempotency key.
+pub fn is_keyless_payment_id(id: &RecordId) -> bool {
     id.scope.as_str() == "payment"
 }
 
@@ -585,6 +601,6 @@ pub fn is_keyless(id: &RecordId) -> bool {
 /// purchase.
 ///
 /// Bundles store this text and the verdict compares it, so it must not change.
-pub const MAY_BE_FOREIGN: &str = "a charge names only the order, and another database that uses this provider may have an \
+pub const OTHER_DATABASE_CHARGE_WARNING: &str = "a charge names only the order, and another database that uses this provider may have an \
  order with the same id. Look for the charge in that database. If order ids are unique \
  across databases, set unique_orders in [policy]";

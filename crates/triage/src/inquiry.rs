@@ -12,52 +12,61 @@ mod coverage;
 mod lookup_summary;
 mod nearby;
 
-pub use lookup_summary::lookup_summary;
+pub use lookup_summary::summarise_provider_lookups;
 
-use super::case::{Case, MAY_BE_FOREIGN, OrderState, PaymentRow, RecordStep};
-use crate::verdict::{Next, Triage, Verdict, judge};
-use payments::application::Instruction;
+use super::case::{
+    Case, OTHER_DATABASE_CHARGE_WARNING, OrderStateDespitePayment, PaymentRow, RecordRecoveryStep,
+};
+use crate::verdict::{Next, SupportCaseVerdict, Verdict, decide_support_case_verdict};
+use payments::application::FinishViaAppInstruction;
 use payments::calibration::Calibration;
-use payments::evidence::reported::{ReportLine, ReportedChange, says};
+use payments::evidence::reported::{
+    ChargeSettlementLine, ReportedChargeChange, charge_change_for_event_name,
+};
 use payments::evidence::{
-    Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed, UnknownId,
+    Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed, UnknownIdReason,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
-use payments::policy::{Context, ProviderTerms};
+use payments::policy::{Context, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::{self, NotFound, Refused, Step, not_found, unprovable_absence};
+use payments::recovery::{
+    self, NoChargeVerdict, Step, StepRefusal, evaluate_no_charge_proof,
+    explain_why_no_charge_unprovable,
+};
 use payments::time::{Instant, Seconds};
 
 /// The look-ups that were made when a ticket was opened, and the zone for its reply.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct CaseLookUp {
+pub struct TicketProviderLookups {
     pub evidence: Vec<(RecordId, Vec<Evidence>)>,
     pub zone: Option<crate::zone::ShopZone>,
 }
 
-/// The record and the look-ups of one key of a case.
+/// One idempotency key of a support case, with its idempotency record and its provider look-ups.
 #[derive(Debug, Clone, Copy)]
-pub struct KeyFile<'a> {
+pub struct KeyRecordAndLookups<'a> {
     pub id: &'a RecordId,
-    /// Its record; absent when it is gone.
+    /// The idempotency record of the key, or `None` if it no longer exists.
     pub detail: Option<&'a RecordDetail>,
-    /// Its look-ups, in any order.
+    /// The provider look-ups for this idempotency key, in any order.
     pub evidence: &'a [Evidence],
 }
 
-/// Adds the look-ups and the next step of each record to a case, and returns the case with its
-/// verdict.
-pub fn answer(
+/// Adds the provider look-ups and the next recovery step of each idempotency record to a support case, and returns the
+/// case with its verdict.
+pub fn answer_support_question(
     read: &Case,
-    keys: &[KeyFile<'_>],
+    keys: &[KeyRecordAndLookups<'_>],
     context: &Context,
     now: Instant,
-) -> (Case, Triage) {
+) -> (Case, SupportCaseVerdict) {
     let mut case = read.clone();
-    nearby::judge_each(&mut case, keys, context, now);
-    coverage::mark(&mut case, context);
-    let is_own = |id: &RecordId| !case.is_nearby(id) && !case.is_other_method(id);
-    let keys: Vec<KeyFile<'_>> = keys.iter().filter(|key| is_own(key.id)).copied().collect();
+    nearby::judge_nearby_orders(&mut case, keys, context, now);
+    coverage::mark_payments_not_queryable(&mut case, context);
+    let is_own =
+        |id: &RecordId| !case.is_key_of_nearby_order(id) && !case.is_offline_payment_key(id);
+    let keys: Vec<KeyRecordAndLookups<'_>> =
+        keys.iter().filter(|key| is_own(key.id)).copied().collect();
     let keys = keys.as_slice();
     case.not_asked = read
         .not_asked
@@ -65,35 +74,38 @@ pub fn answer(
         .filter(|id| is_own(id))
         .cloned()
         .collect();
-    case.calibration = weakest_calibration(keys).or(case.calibration);
+    case.calibration = worst_lookup_calibration(keys).or(case.calibration);
     for key in keys {
         let mut evidence: Vec<&Evidence> = key.evidence.iter().collect();
         evidence.sort_by_key(|one| (one.started_at, one.id));
         for one in evidence {
-            case.add_look_up(key.id, one);
+            case.add_provider_lookup_for_key(key.id, one);
         }
-        if missed_another(&case, key, context) && !case.not_asked.contains(key.id) {
+        if may_have_missed_another_charge(&case, key, context) && !case.not_asked.contains(key.id) {
             case.not_asked.push(key.id.clone());
         }
-        let step = step(&case, key, context, now);
-        case.steps.retain(|known| !known.is_of(key.id));
+        let step = recovery_step_for_record(&case, key, context, now);
+        case.steps.retain(|known| !known.belongs_to_record(key.id));
         case.steps.push(step);
     }
-    mark_uncertain_owners(&mut case, keys);
-    attribution::set_aside(&mut case, keys);
+    flag_charges_of_uncertain_owner(&mut case, keys);
+    attribution::separate_unattributed_charges(&mut case, keys);
     if context.policy.unique_orders == Some(false) {
-        mark_foreign(&mut case, keys);
+        flag_charges_matched_by_order_only(&mut case, keys);
     }
     case.now = Some(now);
-    let triage = judge(&case);
+    let triage = decide_support_case_verdict(&case);
     (case, triage)
 }
 
-/// Returns the application's own steps for the records of a case, if the next step is to resume them
-/// or if only their order is left to complete.
-pub fn application_steps<'c>(case: &'c Case, triage: &Triage) -> Vec<&'c str> {
+/// Returns the instructions for finishing a support case's payments in the application itself. They apply if the next
+/// step is to resume the payments, or if only their order is left to complete.
+pub fn application_recovery_instructions<'c>(
+    case: &'c Case,
+    triage: &SupportCaseVerdict,
+) -> Vec<&'c str> {
     let is_unserved = triage.verdict == Verdict::PaidNotRecorded && triage.next == Next::Escalate;
-    let is_due = |step: &&RecordStep| match step.next {
+    let is_due = |step: &&RecordRecoveryStep| match step.next {
         Some(_) => triage.next == Next::Resume,
         None => is_unserved,
     };
@@ -103,18 +115,19 @@ pub fn application_steps<'c>(case: &'c Case, triage: &Triage) -> Vec<&'c str> {
         .collect()
 }
 
-/// The latest look-up of a key that got a response.
-fn latest_answer<'a>(key: &KeyFile<'a>) -> Option<&'a Evidence> {
+/// Returns the latest provider look-up of an idempotency key that got a response.
+fn latest_lookup_with_response<'a>(key: &KeyRecordAndLookups<'a>) -> Option<&'a Evidence> {
     key.evidence
         .iter()
         .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }))
         .max_by_key(|one| (one.started_at, one.id))
 }
 
-/// Returns the weakest calibration among the keys' latest look-ups.
-fn weakest_calibration(keys: &[KeyFile<'_>]) -> Option<Calibration> {
+/// Returns the worst calibration result among the keys' latest provider look-ups. Calibration shows whether an empty
+/// response can be trusted.
+fn worst_lookup_calibration(keys: &[KeyRecordAndLookups<'_>]) -> Option<Calibration> {
     keys.iter()
-        .filter_map(|key| latest_answer(key)?.calibration())
+        .filter_map(|key| latest_lookup_with_response(key)?.calibration())
         .max_by_key(|calibration| match calibration {
             Calibration::Confirmed => (0, String::new()),
             Calibration::NoPaidRows => (1, String::new()),
@@ -122,19 +135,20 @@ fn weakest_calibration(keys: &[KeyFile<'_>]) -> Option<Calibration> {
         })
 }
 
-/// The stored provider id of a key, if a complete look-up that asked for it did not find it.
-fn unknown_id(key: &KeyFile<'_>) -> Option<ProviderRef> {
+/// Returns the charge id that is stored for an idempotency key, if a complete provider look-up asked for that id and
+/// did not find it.
+fn charge_id_unknown_to_provider(key: &KeyRecordAndLookups<'_>) -> Option<ProviderRef> {
     let record = &key.detail?.record;
     let stored = record.provider_ref.as_ref()?;
-    let latest = latest_answer(key)?;
+    let latest = latest_lookup_with_response(key)?;
     let was_asked = latest.started_at >= record.changed_at
-        && !latest.is_from_reports()
-        && unanswered(latest).is_none();
+        && !latest.is_from_settlement_or_webhooks()
+        && lookup_failure_reason(latest).is_none();
     let mut hits = key.evidence.iter().flat_map(Evidence::charges);
-    (was_asked && !hits.any(|hit| hit.is(stored))).then(|| stored.clone())
+    (was_asked && !hits.any(|hit| hit.is_known_by_id(stored))).then(|| stored.clone())
 }
 
-fn unanswered(evidence: &Evidence) -> Option<String> {
+fn lookup_failure_reason(evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
         LookupOutcome::Found { unanswered, .. } => unanswered.clone(),
         LookupOutcome::Unreachable { why, .. } => Some(why.clone()),
@@ -142,13 +156,14 @@ fn unanswered(evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// Notes on each charge why it may not be ours, unless it clearly belongs to one of the records.
-fn mark_uncertain_owners(case: &mut Case, keys: &[KeyFile<'_>]) {
+/// Adds to each charge a warning that says why it may not be ours, unless it clearly belongs to one of the idempotency
+/// records.
+fn flag_charges_of_uncertain_owner(case: &mut Case, keys: &[KeyRecordAndLookups<'_>]) {
     let mut warnings: BTreeMap<&ProviderRef, Option<String>> = BTreeMap::new();
     for key in keys {
         let Some(detail) = key.detail else { continue };
         for hit in key.evidence.iter().flat_map(Evidence::charges) {
-            let warning = match hit.owner(detail) {
+            let warning = match hit.owning_payment_or_order(detail) {
                 ChargeOwner::ThisPayment => None,
                 ChargeOwner::Contested { ours, theirs } => {
                     Some(format!("the charge names {theirs} as well as {ours}"))
@@ -176,17 +191,17 @@ fn mark_uncertain_owners(case: &mut Case, keys: &[KeyFile<'_>]) {
 
 /// Marks the charges that match only by order id. If databases share a provider, such a charge may
 /// pay an order in another database.
-fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
+fn flag_charges_matched_by_order_only(case: &mut Case, keys: &[KeyRecordAndLookups<'_>]) {
     let carries = |row: &PaymentRow, hit: &Observed| {
         row.provider_ref
             .as_ref()
-            .is_some_and(|stored| hit.is(stored))
+            .is_some_and(|stored| hit.is_known_by_id(stored))
             || (row.id.is_some() && row.id == hit.reference)
     };
     let is_ours = |hit: &Observed| {
         keys.iter()
             .filter_map(|key| key.detail)
-            .any(|detail| hit.owner(detail) == ChargeOwner::ThisPayment)
+            .any(|detail| hit.owning_payment_or_order(detail) == ChargeOwner::ThisPayment)
             || case.payments.iter().flatten().any(|row| carries(row, hit))
     };
     let hits = || {
@@ -196,34 +211,41 @@ fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
     };
     for row in case.charges.iter_mut().flatten() {
         if !hits().any(|hit| row.provider_ref.as_ref() == Some(&hit.provider_ref) && is_ours(hit)) {
-            row.warning = Some(MAY_BE_FOREIGN.to_owned());
+            row.warning = Some(OTHER_DATABASE_CHARGE_WARNING.to_owned());
         }
     }
 }
 
-fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> RecordStep {
-    let mut step = RecordStep {
+fn recovery_step_for_record(
+    case: &Case,
+    key: &KeyRecordAndLookups<'_>,
+    context: &Context,
+    now: Instant,
+) -> RecordRecoveryStep {
+    let mut step = RecordRecoveryStep {
         scope: Some(key.id.scope.clone()),
         key: Some(key.id.key.clone()),
-        unknown_id: unknown_id(key),
-        unknown_id_because: latest_answer(key)
-            .and_then(Evidence::unknown_id)
-            .map(UnknownId::into_reason),
+        unknown_id: charge_id_unknown_to_provider(key),
+        unknown_id_because: latest_lookup_with_response(key)
+            .and_then(Evidence::unknown_id_reason)
+            .map(UnknownIdReason::into_reason),
         unanswered: key
             .evidence
             .iter()
             .max_by_key(|one| (one.started_at, one.id))
-            .and_then(unanswered),
-        order_search: latest_answer(key).and_then(Evidence::order_search).cloned(),
-        ..RecordStep::default()
+            .and_then(lookup_failure_reason),
+        order_search: latest_lookup_with_response(key)
+            .and_then(Evidence::order_charge_search_coverage)
+            .cloned(),
+        ..RecordRecoveryStep::default()
     };
-    let terms = terms(case, key, context);
+    let terms = provider_guarantees_for_key(case, key, context);
     let decision = key.detail.map(|detail| {
         recovery::next_step(
             detail,
             key.evidence,
-            &reported(case),
-            &context.holder(),
+            &reported_charge_changes(case),
+            &context.operator_as_lease_holder(),
             &context.policy,
             &terms,
             now,
@@ -232,11 +254,12 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
     if let Some(decision) = &decision {
         step.instruction = key
             .detail
-            .and_then(|detail| Instruction::for_step(detail, &decision.step))
-            .map(|own| own.text());
-        (step.next, step.why, step.look_again) = support_step(decision.row, decision.step.clone());
+            .and_then(|detail| FinishViaAppInstruction::for_recovery_step(detail, &decision.step))
+            .map(|own| own.full_text());
+        (step.next, step.why, step.look_again) =
+            support_action_for_recovery_step(decision.row, decision.step.clone());
         if step.next.is_none() {
-            step.instruction = step_to_complete_order(case, key);
+            step.instruction = order_completion_instruction(case, key);
         }
     }
     let found_nothing = key
@@ -247,44 +270,51 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
             .evidence
             .iter()
             .any(|one| matches!(one.outcome, LookupOutcome::Found { .. }));
-    if found_nothing && let Some(last) = last_attempt(case, key, context) {
-        match not_found(key.evidence, last, &context.policy, &terms, now) {
-            NotFound::Proven { .. } => step.not_charged = Some(true),
-            NotFound::NotYet { look_again, .. } => {
+    if found_nothing && let Some(last) = latest_possible_attempt_time(case, key, context) {
+        match evaluate_no_charge_proof(key.evidence, last, &context.policy, &terms, now) {
+            NoChargeVerdict::Proven { .. } => step.not_charged = Some(true),
+            NoChargeVerdict::NotYet { look_again, .. } => {
                 step.not_charged = Some(false);
                 step.look_again = step.look_again.or(Some(look_again));
                 // The recovery table has no step for a finished row. Escalate it too if no look-up
                 // can prove absence.
-                let unprovable = |latest| unprovable_absence(latest, last, &context.policy, &terms);
-                if let (None, Some(why)) = (step.next, latest_answer(key).and_then(unprovable)) {
+                let unprovable = |latest| {
+                    explain_why_no_charge_unprovable(latest, last, &context.policy, &terms)
+                };
+                if let (None, Some(why)) = (
+                    step.next,
+                    latest_lookup_with_response(key).and_then(unprovable),
+                ) {
                     step.next = Some(Next::Escalate);
                     step.why = Some(why);
                 }
             }
         }
     }
-    let unpaid = attempt::Unpaid::find(case, key, &context.policy, terms, now);
+    let unpaid = attempt::UnpaidAttempt::from_evidence(case, key, &context.policy, terms, now);
     if let Some((unpaid, decision)) = unpaid.zip(decision) {
-        unpaid.apply(&decision.step, &mut step);
+        unpaid.update_recommended_action(&decision.step, &mut step);
     }
     step
 }
 
-/// Returns the application's step for a finished payment whose order is unpaid or missing. Whether
-/// to restore a cancelled order is for a person to decide.
-fn step_to_complete_order(case: &Case, key: &KeyFile<'_>) -> Option<String> {
+/// Returns the instruction for completing the order in the application, if a finished payment's order is unpaid or
+/// missing. Whether to restore a cancelled order is for a person to decide.
+fn order_completion_instruction(case: &Case, key: &KeyRecordAndLookups<'_>) -> Option<String> {
     let row = case.payments.iter().flatten().find(|row| {
-        row.is_of(key.id)
+        row.belongs_to_record(key.id)
             && matches!(
                 row.order_state,
-                Some(OrderState::Unpaid | OrderState::Missing)
+                Some(OrderStateDespitePayment::Unpaid | OrderStateDespitePayment::Missing)
             )
     })?;
     let stored = row.provider_ref.as_ref()?;
-    let mut charges = latest_answer(key).into_iter().flat_map(Evidence::charges);
-    let charge = charges.find(|hit| hit.class == Class::Succeeded && hit.is(stored))?;
+    let mut charges = latest_lookup_with_response(key)
+        .into_iter()
+        .flat_map(Evidence::charges);
+    let charge = charges.find(|hit| hit.class == Class::Succeeded && hit.is_known_by_id(stored))?;
     // Only a resume runs the command of `[finish]`, and a finished payment cannot be resumed.
-    let step = Instruction::to_record(key.detail?, charge)?
+    let step = FinishViaAppInstruction::for_recording_charge(key.detail?, charge)?
         .sentences
         .join(" ");
     (!step.is_empty()).then(|| {
@@ -292,44 +322,48 @@ fn step_to_complete_order(case: &Case, key: &KeyFile<'_>) -> Option<String> {
     })
 }
 
-/// Whether the provider found a charge, and may not have listed another one yet: a search index lags behind.
-fn missed_another(case: &Case, key: &KeyFile<'_>, context: &Context) -> bool {
-    let Some(latest) = latest_answer(key) else {
+/// Whether the provider found one charge but may not list another yet, because its search index lags behind.
+fn may_have_missed_another_charge(
+    case: &Case,
+    key: &KeyRecordAndLookups<'_>,
+    context: &Context,
+) -> bool {
+    let Some(latest) = latest_lookup_with_response(key) else {
         return false;
     };
     // A report or an event shows one charge of an unfinished payment, and says nothing about others.
     let is_unfinished = |detail: &RecordDetail| detail.record.status == RecordStatus::Processing;
-    if latest.is_from_reports() && key.detail.is_some_and(is_unfinished) {
+    if latest.is_from_settlement_or_webhooks() && key.detail.is_some_and(is_unfinished) {
         return true;
     }
     let settle = context
         .policy
         .skew
         .0
-        .saturating_add(terms(case, key, context).settle.0);
+        .saturating_add(provider_guarantees_for_key(case, key, context).settle.0);
     matches!(
         latest.outcome,
         LookupOutcome::Found {
             others: Absence::MayHaveMissed,
             ..
         }
-    ) && last_attempt(case, key, context)
+    ) && latest_possible_attempt_time(case, key, context)
         .is_none_or(|last| latest.started_at <= Seconds(settle).after(last))
 }
 
 /// Returns the changes to the case's charges that events and settlement reports show.
-pub fn reported(case: &Case) -> Vec<ReportedChange> {
+pub fn reported_charge_changes(case: &Case) -> Vec<ReportedChargeChange> {
     let events = case.webhooks.iter().flatten().filter_map(|event| {
-        Some(ReportedChange {
+        Some(ReportedChargeChange {
             provider_ref: event.provider_ref.clone()?,
-            says: says(event.kind.as_deref()?)?,
+            says: charge_change_for_event_name(event.kind.as_deref()?)?,
             at: event.at?,
         })
     });
     let lines = case.settlements.iter().flatten().flat_map(|line| {
         let ids = line.provider_ref.iter().chain(&line.aliases);
         ids.filter_map(move |id| {
-            Some(ReportLine {
+            Some(ChargeSettlementLine {
                 provider_ref: id.clone(),
                 kind: line.kind.as_deref()?,
                 amount: line.amount,
@@ -337,15 +371,20 @@ pub fn reported(case: &Case) -> Vec<ReportedChange> {
             })
         })
     });
-    events.chain(ReportedChange::in_report(lines)).collect()
+    events
+        .chain(ReportedChargeChange::from_report_lines(lines))
+        .collect()
 }
 
-/// Converts a step of the recovery table to the next step of a support answer.
-fn support_step(row: u8, step: Step) -> (Option<Next>, Option<String>, Option<Instant>) {
+/// Converts a recovery step to the next action that a support answer recommends.
+fn support_action_for_recovery_step(
+    row: u8,
+    step: Step,
+) -> (Option<Next>, Option<String>, Option<Instant>) {
     match step {
         // Row 1: a worker may still be running.
-        Step::Refuse(Refused { why, .. }) if row == 1 => (Some(Next::Wait), Some(why), None),
-        Step::Refuse(Refused { why, .. }) => (Some(Next::Escalate), Some(why), None),
+        Step::Refuse(StepRefusal { why, .. }) if row == 1 => (Some(Next::Wait), Some(why), None),
+        Step::Refuse(StepRefusal { why, .. }) => (Some(Next::Escalate), Some(why), None),
         Step::NothingToDo => (None, None, None),
         Step::LookUpFirst { why } => (Some(Next::Lookup), Some(why), None),
         Step::Wait { why, look_again } => (Some(Next::Wait), Some(why), Some(look_again)),
@@ -357,11 +396,15 @@ fn support_step(row: u8, step: Step) -> (Option<Next>, Option<String>, Option<In
     }
 }
 
-fn terms(case: &Case, key: &KeyFile<'_>, context: &Context) -> ProviderTerms {
+fn provider_guarantees_for_key(
+    case: &Case,
+    key: &KeyRecordAndLookups<'_>,
+    context: &Context,
+) -> ProviderGuarantees {
     let of = |name: &ProviderName| context.terms.get(name).copied();
     let of_payment = || {
         let mut rows = case.payments.iter().flatten();
-        rows.find(|row| row.is_of(key.id))
+        rows.find(|row| row.belongs_to_record(key.id))
             .and_then(|row| of(row.provider.as_ref()?))
     };
     key.detail
@@ -371,7 +414,11 @@ fn terms(case: &Case, key: &KeyFile<'_>, context: &Context) -> ProviderTerms {
 }
 
 /// Returns the latest time at which a charge request may have been sent, according to any source.
-fn last_attempt(case: &Case, key: &KeyFile<'_>, context: &Context) -> Option<Instant> {
+fn latest_possible_attempt_time(
+    case: &Case,
+    key: &KeyRecordAndLookups<'_>,
+    context: &Context,
+) -> Option<Instant> {
     let record = key
         .detail
         .and_then(|detail| detail.last_possible_attempt(&context.policy));
@@ -379,12 +426,12 @@ fn last_attempt(case: &Case, key: &KeyFile<'_>, context: &Context) -> Option<Ins
         .payments
         .iter()
         .flatten()
-        .filter(|row| row.is_of(key.id));
+        .filter(|row| row.belongs_to_record(key.id));
     let requests = case
         .requests
         .iter()
         .flatten()
-        .filter(|row| row.is_of(key.id));
+        .filter(|row| row.belongs_to_record(key.id));
     let others = payments
         .filter_map(|row| row.created_at)
         .chain(requests.filter_map(|row| row.at));

@@ -2,26 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::case::{Case, Charge, KeyRecord, PaymentRow, Request, money};
+use super::case::{
+    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, money_if_known,
+};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, age, format_duration};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Lane {
+pub enum TimelineLane {
     Client,
-    /// A response of the API.
+    /// The timeline lane for the responses of the API.
     Api,
-    /// The record or the payment changed.
+    /// The timeline lane for changes to the idempotency record or the payment.
     Record,
-    /// A charge, timed by the provider's clock.
+    /// The timeline lane for charges, which are timed by the provider's clock.
     Provider,
     /// An event of the provider arrived or was applied.
     Webhook,
     Settlement,
 }
 
-impl Lane {
+impl TimelineLane {
     pub const ALL: [Self; 6] = [
         Self::Client,
         Self::Api,
@@ -44,23 +46,23 @@ impl Lane {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Entry {
+pub struct CaseTimelineEntry {
     /// The time, if known. Entries without one are listed last.
     pub at: Option<Instant>,
-    pub lane: Lane,
+    pub lane: TimelineLane,
     pub what: String,
     pub reference: Option<String>,
 }
 
-/// The reason why a lane is empty.
+/// The reason why a lane of the timeline has no entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Gap {
-    /// The source is available and has no entries.
+pub enum EmptyLaneReason {
+    /// The evidence source of this timeline lane is available, but has no entries.
     NotReached,
     NoSource,
 }
 
-impl Gap {
+impl EmptyLaneReason {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NotReached => "no entries",
@@ -72,7 +74,7 @@ impl Gap {
 /// The order of entries that share a lane and a time. For example, an event is received before it
 /// is applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Step {
+enum TimelineEntrySortRank {
     Asked,
     Answered,
     Stored,
@@ -86,62 +88,63 @@ enum Step {
     Settled,
 }
 
-/// The entries while they are gathered.
-type Found = Vec<(Step, Entry)>;
+/// The timeline entries collected so far, each with its rank among entries of the same lane and time.
+type UnsortedTimelineEntries = Vec<(TimelineEntrySortRank, CaseTimelineEntry)>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Lanes {
-    /// The entries, sorted by time, then by lane, then by step.
-    pub entries: Vec<Entry>,
-    /// The lanes without an entry, and why.
-    pub gaps: Vec<(Lane, Gap)>,
+pub struct CaseTimeline {
+    /// The timeline entries, sorted by time, then by lane, then by their order in a payment's life cycle.
+    pub entries: Vec<CaseTimelineEntry>,
+    /// The timeline lanes that have no entry, each with the reason.
+    pub gaps: Vec<(TimelineLane, EmptyLaneReason)>,
 }
 
-impl Lanes {
+impl CaseTimeline {
     pub fn from_case(case: &Case) -> Self {
-        let mut found = Found::new();
+        let mut found = UnsortedTimelineEntries::new();
         case.requests
             .iter()
             .flatten()
-            .for_each(|row| request(case, row, &mut found));
-        records(case, &mut found);
-        payments(case, &mut found);
-        found.extend(
-            case.charges
-                .iter()
-                .flatten()
-                .map(|row| (Step::Charged, charge(case, row))),
-        );
-        hooks(case, &mut found);
+            .for_each(|row| add_requests_to_timeline(case, row, &mut found));
+        add_records_to_timeline(case, &mut found);
+        add_payments_to_timeline(case, &mut found);
+        found.extend(case.charges.iter().flatten().map(|row| {
+            (
+                TimelineEntrySortRank::Charged,
+                charge_timeline_entry(case, row),
+            )
+        }));
+        add_webhooks_to_timeline(case, &mut found);
         found.extend(case.settlements.iter().flatten().map(|line| {
             let what = format!("{} settled", line.kind.as_deref().unwrap_or("line"));
-            let what = with_money(&what, line.amount, line.currency.as_ref());
+            let what = label_with_amount(&what, line.amount, line.currency.as_ref());
             let reference = line.provider_ref.as_ref().map(ToString::to_string);
             (
-                Step::Settled,
-                Entry {
+                TimelineEntrySortRank::Settled,
+                CaseTimelineEntry {
                     at: line.at,
-                    lane: Lane::Settlement,
+                    lane: TimelineLane::Settlement,
                     what,
                     reference,
                 },
             )
         }));
-        let place =
-            |(step, entry): &(Step, Entry)| (entry.at.is_none(), entry.at, entry.lane, *step);
+        let place = |(step, entry): &(TimelineEntrySortRank, CaseTimelineEntry)| {
+            (entry.at.is_none(), entry.at, entry.lane, *step)
+        };
         found.sort_by(|a, b| place(a).cmp(&place(b)).then_with(|| a.1.cmp(&b.1)));
-        let entries: Vec<Entry> = found.into_iter().map(|(_, entry)| entry).collect();
-        let gaps = Lane::ALL
+        let entries: Vec<CaseTimelineEntry> = found.into_iter().map(|(_, entry)| entry).collect();
+        let gaps = TimelineLane::ALL
             .into_iter()
             .filter(|lane| !entries.iter().any(|entry| entry.lane == *lane));
         let gaps = gaps
             .map(|lane| {
                 (
                     lane,
-                    if has_source(case, lane) {
-                        Gap::NotReached
+                    if has_evidence_for_timeline_lane(case, lane) {
+                        EmptyLaneReason::NotReached
                     } else {
-                        Gap::NoSource
+                        EmptyLaneReason::NoSource
                     },
                 )
             })
@@ -151,7 +154,7 @@ impl Lanes {
 
     /// Returns the time since the first entry, such as `+11.2s` or `+1m05s`. `None` for an entry
     /// without a time.
-    pub fn after_start(&self, entry: &Entry) -> Option<String> {
+    pub fn format_time_since_start(&self, entry: &CaseTimelineEntry) -> Option<String> {
         let first = self.entries.first()?.at?;
         let passed = entry.at?.signed_duration_since(first);
         let millis = passed.num_milliseconds();
@@ -162,23 +165,24 @@ impl Lanes {
     }
 }
 
-fn has_source(case: &Case, lane: Lane) -> bool {
+fn has_evidence_for_timeline_lane(case: &Case, lane: TimelineLane) -> bool {
     match lane {
-        Lane::Client | Lane::Api => case.requests.is_some(),
-        Lane::Record => case.records.is_some() || case.payments.is_some(),
-        Lane::Provider => case.charges.is_some(),
-        Lane::Webhook => case.webhooks.is_some(),
-        Lane::Settlement => case.settlements.is_some(),
+        TimelineLane::Client | TimelineLane::Api => case.requests.is_some(),
+        TimelineLane::Record => case.records.is_some() || case.payments.is_some(),
+        TimelineLane::Provider => case.charges.is_some(),
+        TimelineLane::Webhook => case.webhooks.is_some(),
+        TimelineLane::Settlement => case.settlements.is_some(),
     }
 }
 
-fn with_money(what: &str, amount: Option<i64>, currency: Option<&String>) -> String {
-    money(amount, currency).map_or_else(|| what.to_owned(), |money| format!("{what} {money}"))
+fn label_with_amount(what: &str, amount: Option<i64>, currency: Option<&String>) -> String {
+    money_if_known(amount, currency)
+        .map_or_else(|| what.to_owned(), |money| format!("{what} {money}"))
 }
 
 /// Returns the time of a request. A service may log a request only when it responds, so the first
 /// request of a key is dated no later than its record.
-fn asked_at(case: &Case, row: &Request) -> Option<Instant> {
+fn request_time(case: &Case, row: &LoggedApiRequest) -> Option<Instant> {
     let mut of_key = case
         .requests
         .iter()
@@ -196,7 +200,11 @@ fn asked_at(case: &Case, row: &Request) -> Option<Instant> {
     })
 }
 
-fn request(case: &Case, row: &Request, found: &mut Found) {
+fn add_requests_to_timeline(
+    case: &Case,
+    row: &LoggedApiRequest,
+    found: &mut UnsortedTimelineEntries,
+) {
     let reference = row.key.as_ref().map(|key| match &row.scope {
         Some(scope) => format!("{scope}/{key}"),
         None => key.to_string(),
@@ -211,12 +219,12 @@ fn request(case: &Case, row: &Request, found: &mut Found) {
     } else {
         asked
     };
-    let what = with_money(&asked, row.amount, row.currency.as_ref());
+    let what = label_with_amount(&asked, row.amount, row.currency.as_ref());
     found.push((
-        Step::Asked,
-        Entry {
-            at: asked_at(case, row),
-            lane: Lane::Client,
+        TimelineEntrySortRank::Asked,
+        CaseTimelineEntry {
+            at: request_time(case, row),
+            lane: TimelineLane::Client,
             what,
             reference: reference.clone(),
         },
@@ -228,17 +236,17 @@ fn request(case: &Case, row: &Request, found: &mut Found) {
         (None, Some(_) | None) => "response not known".to_owned(),
     };
     found.push((
-        Step::Answered,
-        Entry {
+        TimelineEntrySortRank::Answered,
+        CaseTimelineEntry {
             at: row.at,
-            lane: Lane::Api,
+            lane: TimelineLane::Api,
             what,
             reference,
         },
     ));
 }
 
-fn records(case: &Case, found: &mut Found) {
+fn add_records_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
     let mut first: BTreeMap<RecordId, Instant> = BTreeMap::new();
     let mut used: BTreeSet<RecordId> = BTreeSet::new();
     for row in case.requests.iter().flatten() {
@@ -274,21 +282,21 @@ fn records(case: &Case, found: &mut Found) {
         let reference = Some(id.to_string());
         let what = format!("record stored{younger}");
         found.push((
-            Step::Stored,
-            Entry {
+            TimelineEntrySortRank::Stored,
+            CaseTimelineEntry {
                 at: row.created_at,
-                lane: Lane::Record,
+                lane: TimelineLane::Record,
                 what,
                 reference: reference.clone(),
             },
         ));
-        if let Some(what) = not_done(row) {
+        if let Some(what) = unfinished_record_label(row) {
             let what = what.to_owned();
             found.push((
-                Step::LeaseEnds,
-                Entry {
+                TimelineEntrySortRank::LeaseEnds,
+                CaseTimelineEntry {
                     at: row.locked_until,
-                    lane: Lane::Record,
+                    lane: TimelineLane::Record,
                     what,
                     reference,
                 },
@@ -301,10 +309,10 @@ fn records(case: &Case, found: &mut Found) {
     for id in used.into_iter().filter(|_| case.records.is_some()) {
         let what = "no record of this key".to_owned();
         found.push((
-            Step::StandsNow,
-            Entry {
+            TimelineEntrySortRank::StandsNow,
+            CaseTimelineEntry {
                 at: None,
-                lane: Lane::Record,
+                lane: TimelineLane::Record,
                 what,
                 reference: Some(id.to_string()),
             },
@@ -312,8 +320,8 @@ fn records(case: &Case, found: &mut Found) {
     }
 }
 
-/// Describes the lease of a record that may still be in progress.
-fn not_done(row: &KeyRecord) -> Option<&'static str> {
+/// Returns the timeline label for the lease of an idempotency record that may still be in progress.
+fn unfinished_record_label(row: &IdempotencyKeyRecord) -> Option<&'static str> {
     match (row.status.as_deref(), row.locked_until) {
         (Some("done"), Some(_) | None) => None,
         (Some(_), Some(_)) => Some("lease expires, record not done"),
@@ -323,15 +331,15 @@ fn not_done(row: &KeyRecord) -> Option<&'static str> {
     }
 }
 
-fn payments(case: &Case, found: &mut Found) {
+fn add_payments_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
     let name = |row: &PaymentRow| row.id.as_ref().map(ToString::to_string);
     for row in case.payments.iter().flatten() {
-        let what = with_money("payment created", row.amount, row.currency.as_ref());
+        let what = label_with_amount("payment created", row.amount, row.currency.as_ref());
         found.push((
-            Step::Made,
-            Entry {
+            TimelineEntrySortRank::Made,
+            CaseTimelineEntry {
                 at: row.created_at,
-                lane: Lane::Record,
+                lane: TimelineLane::Record,
                 what,
                 reference: name(row),
             },
@@ -347,10 +355,10 @@ fn payments(case: &Case, found: &mut Found) {
                 format!("payment is {status}"),
             );
             found.push((
-                Step::StandsNow,
-                Entry {
+                TimelineEntrySortRank::StandsNow,
+                CaseTimelineEntry {
                     at,
-                    lane: Lane::Record,
+                    lane: TimelineLane::Record,
                     what,
                     reference: name(row),
                 },
@@ -376,10 +384,10 @@ fn payments(case: &Case, found: &mut Found) {
         let what = format!("payment {} to {}{by}", word(&change.from), word(&change.to));
         let reference = change.payment.as_ref().map(ToString::to_string);
         found.push((
-            Step::Changed,
-            Entry {
+            TimelineEntrySortRank::Changed,
+            CaseTimelineEntry {
                 at: change.at,
-                lane: Lane::Record,
+                lane: TimelineLane::Record,
                 what,
                 reference,
             },
@@ -389,7 +397,7 @@ fn payments(case: &Case, found: &mut Found) {
 
 /// Returns the time of a charge on the timeline. Providers report whole seconds, so within one
 /// second the charge is placed after its payment was created and sent.
-fn charged_at(case: &Case, row: &Charge) -> Option<Instant> {
+fn charge_time_on_timeline(case: &Case, row: &Charge) -> Option<Instant> {
     let (at, mut payments) = (row.created_at?, case.payments.iter().flatten());
     let Some(payment) = payments.find(|payment| {
         payment
@@ -412,7 +420,7 @@ fn charged_at(case: &Case, row: &Charge) -> Option<Instant> {
         .max()
 }
 
-fn charge(case: &Case, row: &Charge) -> Entry {
+fn charge_timeline_entry(case: &Case, row: &Charge) -> CaseTimelineEntry {
     let class = row
         .class
         .map_or("state not known", payments::evidence::Class::as_str);
@@ -427,18 +435,18 @@ fn charge(case: &Case, row: &Charge) -> Entry {
     };
     let back = row.refunded.filter(|back| *back > 0);
     let back = back
-        .map(|back| with_money(", refunded", Some(back), row.currency.as_ref()))
+        .map(|back| label_with_amount(", refunded", Some(back), row.currency.as_ref()))
         .unwrap_or_default();
     // Show the captured amount, which may be less than the requested one.
     let moved = row
         .class
-        .is_some_and(payments::evidence::Class::moved_money);
+        .is_some_and(payments::evidence::Class::has_ever_moved_money);
     let what = match row
         .captured
         .filter(|taken| moved && Some(*taken) != row.amount)
     {
         Some(taken) => {
-            let of = with_money("", row.amount, row.currency.as_ref());
+            let of = label_with_amount("", row.amount, row.currency.as_ref());
             let of = if of.is_empty() {
                 of
             } else {
@@ -446,20 +454,20 @@ fn charge(case: &Case, row: &Charge) -> Entry {
             };
             format!(
                 "{}{of}",
-                with_money(class, Some(taken), row.currency.as_ref())
+                label_with_amount(class, Some(taken), row.currency.as_ref())
             )
         }
-        None => with_money(class, row.amount, row.currency.as_ref()),
+        None => label_with_amount(class, row.amount, row.currency.as_ref()),
     };
-    Entry {
-        at: charged_at(case, row),
-        lane: Lane::Provider,
+    CaseTimelineEntry {
+        at: charge_time_on_timeline(case, row),
+        lane: TimelineLane::Provider,
         what: format!("charge {what}{back}{key}"),
         reference: row.provider_ref.as_ref().map(ToString::to_string),
     }
 }
 
-fn hooks(case: &Case, found: &mut Found) {
+fn add_webhooks_to_timeline(case: &Case, found: &mut UnsortedTimelineEntries) {
     for row in case.webhooks.iter().flatten() {
         let reference = row
             .provider_ref
@@ -469,10 +477,10 @@ fn hooks(case: &Case, found: &mut Found) {
         let kind = row.kind.as_deref().unwrap_or("event");
         let what = format!("{kind} received");
         found.push((
-            Step::Received,
-            Entry {
+            TimelineEntrySortRank::Received,
+            CaseTimelineEntry {
                 at: row.at,
-                lane: Lane::Webhook,
+                lane: TimelineLane::Webhook,
                 what,
                 reference: reference.clone(),
             },
@@ -484,10 +492,10 @@ fn hooks(case: &Case, found: &mut Found) {
                 .unwrap_or_default();
             let (at, what) = (row.applied_at.or(row.at), format!("{kind} applied{times}"));
             found.push((
-                Step::Applied,
-                Entry {
+                TimelineEntrySortRank::Applied,
+                CaseTimelineEntry {
                     at,
-                    lane: Lane::Webhook,
+                    lane: TimelineLane::Webhook,
                     what,
                     reference,
                 },

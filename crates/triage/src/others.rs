@@ -6,12 +6,12 @@ use payments::ids::{OrderId, ProviderRef, RecordId};
 use payments::money::Money;
 use payments::time::Instant;
 
-/// The maximum number of others that are listed. There may be more.
-pub const MOST_OTHERS: usize = 1_000;
+/// The maximum number of other affected purchases that are listed. There may be more.
+pub const MAX_AFFECTED_PURCHASES: usize = 1_000;
 
 /// Another purchase that was affected by the same cause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Other {
+pub struct AffectedPurchase {
     /// The record, or the record of the payment. `None` for a charge that our database does not
     /// have.
     pub id: Option<RecordId>,

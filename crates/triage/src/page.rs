@@ -5,38 +5,43 @@
 mod answer;
 pub mod svg;
 
-pub use answer::answer;
+pub use answer::build_support_answer_page;
 
 use crate::case::Case;
-use crate::lanes::{Entry, Lanes};
-use crate::verdict::{Triage, Verdict};
+use crate::lanes::{CaseTimeline, CaseTimelineEntry};
+use crate::verdict::{SupportCaseVerdict, Verdict};
 
-/// The maximum number of entries that a page shows. The rest are counted.
-pub const SHOWN: usize = 200;
+/// The maximum number of timeline entries that a page shows. The rest are only counted.
+pub const MAX_SHOWN_TIMELINE_ENTRIES: usize = 200;
 
 /// The label for a time whose year has more than four digits.
-const FAR: &str = "out of range";
+const TIME_OUT_OF_RANGE_LABEL: &str = "out of range";
 
-/// Formats the time of an entry, such as `09:00:11.240Z`, or returns a label if it has none.
-pub fn time(entry: &Entry) -> String {
+/// Formats the time of a timeline entry, such as `09:00:11.240Z`, or returns a label if it has none.
+pub fn format_timeline_time_of_day(entry: &CaseTimelineEntry) -> String {
     match entry.at {
-        Some(at) if at.format("%Y").to_string().len() > 4 => FAR.to_owned(),
+        Some(at) if at.format("%Y").to_string().len() > 4 => TIME_OUT_OF_RANGE_LABEL.to_owned(),
         Some(at) => at.format("%H:%M:%S%.3fZ").to_string(),
         None => "no time".to_owned(),
     }
 }
 
-/// The time of an entry, with its day where the timeline has several: `2026-03-02 09:00:11.240Z`.
-pub fn stamp(lanes: &Lanes, entry: &Entry) -> String {
-    match (ends(lanes), day(entry)) {
-        (Some((first, last)), Some(day)) if first != last => format!("{day} {}", time(entry)),
-        (Some(_) | None, Some(_) | None) => time(entry),
+/// Formats the time of a timeline entry, with its date if the timeline spans several days: `2026-03-02 09:00:11.240Z`.
+pub fn format_timeline_timestamp(lanes: &CaseTimeline, entry: &CaseTimelineEntry) -> String {
+    match (
+        timeline_first_and_last_date(lanes),
+        format_timeline_entry_date(entry),
+    ) {
+        (Some((first, last)), Some(day)) if first != last => {
+            format!("{day} {}", format_timeline_time_of_day(entry))
+        }
+        (Some(_) | None, Some(_) | None) => format_timeline_time_of_day(entry),
     }
 }
 
 /// Returns the day of a timeline, such as `2026-03-02`, or its first and last day.
-pub fn days(lanes: &Lanes) -> Option<String> {
-    let (first, last) = ends(lanes)?;
+pub fn format_timeline_date_range(lanes: &CaseTimeline) -> Option<String> {
+    let (first, last) = timeline_first_and_last_date(lanes)?;
     Some(if first == last {
         first
     } else {
@@ -44,9 +49,9 @@ pub fn days(lanes: &Lanes) -> Option<String> {
     })
 }
 
-/// Lists the charges that are not refunded. An empty list is "none" only if a source shows that,
-/// and otherwise "not known".
-pub fn standing(case: &Case, triage: &Triage) -> Vec<String> {
+/// Lists the charges that are not refunded. An empty list is shown as "none" only if the evidence proves that, and
+/// otherwise as "not known".
+pub fn unrefunded_charge_labels(case: &Case, triage: &SupportCaseVerdict) -> Vec<String> {
     let unreported = case.charges.is_none() && case.settlements.is_none();
     let sure = triage.verdict != Verdict::NotKnown && !unreported;
     match triage.charges.as_slice() {
@@ -56,17 +61,21 @@ pub fn standing(case: &Case, triage: &Triage) -> Vec<String> {
     }
 }
 
-fn ends(lanes: &Lanes) -> Option<(String, String)> {
+fn timeline_first_and_last_date(lanes: &CaseTimeline) -> Option<(String, String)> {
     Some((
-        lanes.entries.iter().find_map(day)?,
-        lanes.entries.iter().rev().find_map(day)?,
+        lanes.entries.iter().find_map(format_timeline_entry_date)?,
+        lanes
+            .entries
+            .iter()
+            .rev()
+            .find_map(format_timeline_entry_date)?,
     ))
 }
 
-/// Formats the date of an entry. Returns `None` if its time is missing or out of range.
-fn day(entry: &Entry) -> Option<String> {
+/// Formats the date of a timeline entry. Returns `None` if its time is missing or out of range.
+fn format_timeline_entry_date(entry: &CaseTimelineEntry) -> Option<String> {
     entry
         .at
-        .filter(|_| time(entry) != FAR)
+        .filter(|_| format_timeline_time_of_day(entry) != TIME_OUT_OF_RANGE_LABEL)
         .map(|at| at.format("%Y-%m-%d").to_string())
 }

@@ -6,46 +6,46 @@ use payments::ids::{OrderId, ProviderName, ProviderRef};
 use payments::money::Totals;
 
 use crate::case::Case;
-use crate::verdict::{ChargeToRefund, Confidence, Next, OrderAnswer, Triage, Verdict};
+use crate::verdict::{ChargeToRefund, Confidence, Next, OrderVerdict, SupportCaseVerdict, Verdict};
 
-/// The reason why an order has no charge on the sheet.
+/// The reason why none of an order's charges is listed on the refund sheet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LeftOut {
-    /// Not, or no longer, charged more than once.
+pub enum RefundExclusionReason {
+    /// The order was not charged more than once, or no longer is.
     NotTwice,
-    /// Someone has to check it: a refund or dispute is in progress, a source is missing, or the
-    /// sources contradict each other.
+    /// Someone has to check the order: a refund or dispute is in progress, a source is missing, or the sources
+    /// contradict each other.
     InDoubt,
 }
 
-/// One charge to refund, and its order, which another charge pays.
+/// One duplicate charge to refund, and its order, which another charge has already paid.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refund {
+pub struct RefundSheetRow {
     pub provider: ProviderName,
     pub order: Option<OrderId>,
     pub back: ChargeToRefund,
 }
 
-impl Refund {
-    /// Returns a key that depends only on the charge, so that a script that runs twice refunds
-    /// once.
+impl RefundSheetRow {
+    /// Returns an idempotency key for the refund that depends only on the charge, so that a script that runs twice
+    /// refunds once.
     pub fn idempotency_key(&self) -> String {
         format!("refund-of-{}", self.back.charge)
     }
 }
 
-/// A refund sheet that is built up one verdict at a time.
+/// The list of duplicate charges to refund, which is built up one verdict at a time.
 #[derive(Debug, Default)]
-pub struct Refunds {
-    rows: BTreeMap<ProviderRef, Refund>,
-    left_out: BTreeMap<LeftOut, Vec<String>>,
+pub struct RefundSheet {
+    rows: BTreeMap<ProviderRef, RefundSheetRow>,
+    left_out: BTreeMap<RefundExclusionReason, Vec<String>>,
 }
 
-impl Refunds {
-    /// Adds the verdicts on some purchases. Call it right after their look-ups.
-    pub fn add(&mut self, case: &Case, triage: &Triage) {
+impl RefundSheet {
+    /// Adds the verdicts on some purchases to the refund sheet. Call it right after their provider look-ups.
+    pub fn add_verdicts(&mut self, case: &Case, triage: &SupportCaseVerdict) {
         for answer in &triage.orders {
-            match rows(case, answer) {
+            match refund_rows_for_order(case, answer) {
                 Ok(rows) => self
                     .rows
                     .extend(rows.into_iter().map(|row| (row.back.charge.clone(), row))),
@@ -54,42 +54,46 @@ impl Refunds {
                         .order
                         .as_ref()
                         .map_or("without an order", |order| order.as_str());
-                    self.leave_out(why, name);
+                    self.exclude_order(why, name);
                 }
             }
         }
     }
 
     /// Records an order that is left off the sheet.
-    pub fn leave_out(&mut self, why: LeftOut, name: &str) {
+    pub fn exclude_order(&mut self, why: RefundExclusionReason, name: &str) {
         self.left_out.entry(why).or_default().push(name.to_owned());
     }
 
-    pub fn rows(&self) -> impl ExactSizeIterator<Item = &Refund> {
+    pub fn rows(&self) -> impl ExactSizeIterator<Item = &RefundSheetRow> {
         self.rows.values()
     }
 
-    pub fn sum(&self) -> Totals {
+    pub fn total_to_refund(&self) -> Totals {
         self.rows()
             .map(|row| row.back.money.clone())
             .collect::<Totals>()
     }
 
-    /// The orders that were left out for this reason.
-    pub fn left_out(&self, why: LeftOut) -> &[String] {
+    /// Returns the orders that were left off the refund sheet for this reason.
+    pub fn excluded_orders(&self, why: RefundExclusionReason) -> &[String] {
         self.left_out.get(&why).map_or(&[], Vec::as_slice)
     }
 }
 
-fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
+fn refund_rows_for_order(
+    case: &Case,
+    answer: &OrderVerdict,
+) -> Result<Vec<RefundSheetRow>, RefundExclusionReason> {
     let sure = answer.confidence == Confidence::High;
     match answer.verdict {
         Verdict::ChargedTwice
             if sure && answer.next == Next::RefundOne && !answer.to_refund.is_empty() =>
         {
             let refund = |back: &ChargeToRefund| {
-                let provider = provider(case, &back.charge).ok_or(LeftOut::InDoubt)?;
-                Ok(Refund {
+                let provider =
+                    provider_of_charge(case, &back.charge).ok_or(RefundExclusionReason::InDoubt)?;
+                Ok(RefundSheetRow {
                     provider,
                     order: answer.order.clone(),
                     back: back.clone(),
@@ -98,7 +102,7 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
             answer.to_refund.iter().map(refund).collect()
         }
         Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders if sure => {
-            Err(LeftOut::NotTwice)
+            Err(RefundExclusionReason::NotTwice)
         }
         Verdict::ChargedOnce
         | Verdict::NotCharged
@@ -107,16 +111,16 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
         | Verdict::InDoubt
         | Verdict::LatentDouble
         | Verdict::PaidNotRecorded
-        | Verdict::NotKnown => Err(LeftOut::InDoubt),
+        | Verdict::NotKnown => Err(RefundExclusionReason::InDoubt),
     }
 }
 
 /// Returns the provider of a charge: that of its payment, or the one that all payments of the case
 /// share.
-fn provider(case: &Case, charge: &ProviderRef) -> Option<ProviderName> {
+fn provider_of_charge(case: &Case, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
-    let known = case.charges.iter().flatten().find(|one| one.is(charge));
-    let is_its_id = |id: &ProviderRef| id == charge || known.is_some_and(|one| one.is(id));
+    let known = case.charges.iter().flatten().find(|one| one.has_id(charge));
+    let is_its_id = |id: &ProviderRef| id == charge || known.is_some_and(|one| one.has_id(id));
     let own = payments()
         .find(|row| row.provider_ref.as_ref().is_some_and(is_its_id))
         .and_then(|row| row.provider.clone());

@@ -3,38 +3,42 @@
 
 use std::fmt::Write as _;
 
-use super::case::{Case, Charge, RecordStep, money};
-use crate::verdict::{Confidence, Next, Note, Triage, Verdict};
-use payments::evidence::{Class, OrderSearch};
+use super::case::{Case, Charge, RecordRecoveryStep, money_if_known};
+use crate::verdict::{ChargedOnceNote, Confidence, Next, SupportCaseVerdict, Verdict};
+use payments::evidence::{Class, OrderChargeSearchCoverage};
 use payments::ids::ProviderRef;
 use payments::money::Money;
-use payments::time::{Instant, clock};
+use payments::time::{Instant, format_time_of_day};
 
 mod language;
 
-use language::Message;
-pub use language::{Language, Languages};
+use language::CustomerReplyKind;
+pub use language::{ReplyLanguage, ReplyLanguages};
 
-/// The text for the customer: one paragraph. It names no id of ours or the provider's and promises nothing.
-pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
-    let message = message(case, triage);
+/// Returns the reply to the customer as one paragraph. It names no id of ours or the provider's, and promises nothing.
+pub fn customer_reply_text(
+    case: &Case,
+    triage: &SupportCaseVerdict,
+    language: &ReplyLanguage,
+) -> String {
+    let message = choose_reply_kind(case, triage);
     let made: Option<Vec<Instant>> = triage
         .charges
         .iter()
-        .map(|name| row(case, name)?.created_at)
+        .map(|name| find_charge_by_id(case, name)?.created_at)
         .collect();
     let first = made.and_then(|made| made.into_iter().min());
     // These texts never name an amount or a date, even if a team's own file has the placeholders.
     let names_money = !matches!(
         message,
-        Message::Checking | Message::TwoOrders | Message::Refunding
+        CustomerReplyKind::Checking | CustomerReplyKind::TwoOrders | CustomerReplyKind::Refunding
     );
-    language.say(
+    language.render_reply(
         message,
-        paid(case, triage).filter(|paid| names_money && has_known_minor_units(paid)),
+        amount_for_reply(case, triage).filter(|paid| names_money && has_known_minor_units(paid)),
         first
             .filter(|_| names_money)
-            .and_then(|at| language.day(at, case.zone.as_ref())),
+            .and_then(|at| language.format_date(at, case.zone.as_ref())),
     )
 }
 
@@ -43,74 +47,86 @@ fn has_known_minor_units(amount: &Money) -> bool {
     amount.currency.exponent().is_some()
 }
 
-fn message(case: &Case, triage: &Triage) -> Message {
+fn choose_reply_kind(case: &Case, triage: &SupportCaseVerdict) -> CustomerReplyKind {
     // A definite reply needs a look-up that lists every charge of the verdict. Without our
     // payments, there may be keys that were not looked up.
     let asked = case.payments.is_some() || triage.confidence == Confidence::High;
     let listed = asked
         && case.charges.is_some()
-        && triage.charges.iter().all(|name| row(case, name).is_some());
+        && triage
+            .charges
+            .iter()
+            .all(|name| find_charge_by_id(case, name).is_some());
     // Only calibrated cases need high confidence. Bundles and look-ups from earlier releases have
     // no calibration, and keep their reply.
     let is_unproven = case.calibration.is_some()
         && triage.confidence != Confidence::High
         && triage.verdict != Verdict::ChargedTwice;
-    let is_limited = |step: &RecordStep| step.order_search == Some(OrderSearch::KnownAttempts);
+    let is_limited = |step: &RecordRecoveryStep| {
+        step.order_search == Some(OrderChargeSearchCoverage::KnownAttempts)
+    };
     let is_one_charge = triage.charges.len() == 1
-        && triage.note != Some(Note::Refunded)
+        && triage.note != Some(ChargedOnceNote::Refunded)
         && matches!(
             (triage.verdict, triage.next),
             (Verdict::ChargedOnce, Next::TellCustomer) | (Verdict::PaidNotRecorded, Next::Resume)
         );
     if listed && is_one_charge && case.steps.iter().any(is_limited) {
-        return Message::Found;
+        return CustomerReplyKind::Found;
     }
     if !listed
         || is_unproven
         || triage.confidence == Confidence::Low
         || matches!(triage.next, Next::Escalate | Next::Lookup)
     {
-        return Message::Checking;
+        return CustomerReplyKind::Checking;
     }
     match (triage.verdict, triage.note) {
-        (Verdict::ChargedOnce, Some(Note::HoldOnly)) => Message::Hold,
-        (Verdict::ChargedOnce, Some(Note::DeclinedBefore)) => Message::Declined,
-        (Verdict::ChargedOnce, Some(Note::Refunded)) => match (triage.next, triage.confidence) {
-            (Next::Wait, Confidence::High) => Message::Refunding,
-            (Next::Wait, Confidence::Medium | Confidence::Low) => Message::Checking,
-            _ if !reduced(case, triage).is_empty() => Message::PartBack,
-            (_, Confidence::High) => Message::Refunded,
-            (_, Confidence::Medium | Confidence::Low) => Message::Checking,
-        },
-        (Verdict::ChargedOnce, Some(Note::Replayed | Note::EventAppliedTwice)) => {
-            Message::ShownTwice
+        (Verdict::ChargedOnce, Some(ChargedOnceNote::HoldOnly)) => CustomerReplyKind::Hold,
+        (Verdict::ChargedOnce, Some(ChargedOnceNote::DeclinedBefore)) => {
+            CustomerReplyKind::Declined
         }
-        (Verdict::ChargedOnce, None) => Message::Once,
-        (Verdict::ChargedTwice, _) => Message::Twice,
-        (Verdict::NotCharged, _) if ever_taken(case) && triage.confidence == Confidence::High => {
-            Message::AllBack
+        (Verdict::ChargedOnce, Some(ChargedOnceNote::Refunded)) => {
+            match (triage.next, triage.confidence) {
+                (Next::Wait, Confidence::High) => CustomerReplyKind::Refunding,
+                (Next::Wait, Confidence::Medium | Confidence::Low) => CustomerReplyKind::Checking,
+                _ if !partial_refunds(case, triage).is_empty() => CustomerReplyKind::PartBack,
+                (_, Confidence::High) => CustomerReplyKind::Refunded,
+                (_, Confidence::Medium | Confidence::Low) => CustomerReplyKind::Checking,
+            }
         }
-        (Verdict::NotCharged, _) if ever_taken(case) => Message::Checking,
-        (Verdict::NotCharged, _) => Message::Nothing,
-        (Verdict::TwoOrders, _) => Message::TwoOrders,
+        (
+            Verdict::ChargedOnce,
+            Some(ChargedOnceNote::Replayed | ChargedOnceNote::EventAppliedTwice),
+        ) => CustomerReplyKind::ShownTwice,
+        (Verdict::ChargedOnce, None) => CustomerReplyKind::Once,
+        (Verdict::ChargedTwice, _) => CustomerReplyKind::Twice,
+        (Verdict::NotCharged, _)
+            if was_money_ever_taken(case) && triage.confidence == Confidence::High =>
+        {
+            CustomerReplyKind::AllBack
+        }
+        (Verdict::NotCharged, _) if was_money_ever_taken(case) => CustomerReplyKind::Checking,
+        (Verdict::NotCharged, _) => CustomerReplyKind::Nothing,
+        (Verdict::TwoOrders, _) => CustomerReplyKind::TwoOrders,
         (Verdict::PaidNotRecorded, _)
             if triage.confidence == Confidence::High && triage.charges.len() == 1 =>
         {
-            Message::PaidNotShown
+            CustomerReplyKind::PaidNotShown
         }
         (
             Verdict::PaidNotRecorded | Verdict::InDoubt | Verdict::LatentDouble | Verdict::NotKnown,
             _,
-        ) => Message::Checking,
+        ) => CustomerReplyKind::Checking,
     }
 }
 
 /// Whether any charge of the case took money at some time: then "we found no charge" would not be true.
-fn ever_taken(case: &Case) -> bool {
+fn was_money_ever_taken(case: &Case) -> bool {
     case.charges
         .iter()
         .flatten()
-        .any(|row| row.class.is_some_and(Class::moved_money))
+        .any(|row| row.class.is_some_and(Class::has_ever_moved_money))
         || case
             .settlements
             .iter()
@@ -118,18 +134,20 @@ fn ever_taken(case: &Case) -> bool {
             .any(|line| line.kind.as_deref() == Some("charge"))
 }
 
-/// The refunded part of a charge, according to one source.
-enum Back {
-    /// The provider reports this amount.
+/// The refunded part of a charge, according to the provider or a settlement report.
+enum PartialRefundAmount {
+    /// The provider reports this refunded amount.
     Of(i64),
     /// A settlement report lists a refund. The remainder is not calculated for the customer.
     InReport,
 }
 
 /// Returns the refunds of the charges that were refunded in part.
-fn reduced(case: &Case, triage: &Triage) -> Vec<Back> {
+fn partial_refunds(case: &Case, triage: &SupportCaseVerdict) -> Vec<PartialRefundAmount> {
     let of = |name: &ProviderRef| {
-        let is_its = |id: &ProviderRef| id == name || row(case, name).is_some_and(|row| row.is(id));
+        let is_its = |id: &ProviderRef| {
+            id == name || find_charge_by_id(case, name).is_some_and(|row| row.has_id(id))
+        };
         let reported = case
             .settlements
             .iter()
@@ -139,19 +157,19 @@ fn reduced(case: &Case, triage: &Triage) -> Vec<Back> {
             .map(|line| line.amount)
             .try_fold(0_i64, |sum, amount| sum.checked_add(amount?))
             != Some(0);
-        let back = row(case, name)
+        let back = find_charge_by_id(case, name)
             .and_then(|row| row.refunded)
             .filter(|back| *back > 0);
         if reported {
-            Some(Back::InReport)
+            Some(PartialRefundAmount::InReport)
         } else {
-            back.map(Back::Of)
+            back.map(PartialRefundAmount::Of)
         }
     };
     triage.charges.iter().filter_map(of).collect()
 }
 
-fn row<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
+fn find_charge_by_id<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
     case.charges
         .iter()
         .flatten()
@@ -160,37 +178,36 @@ fn row<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
 
 /// Returns the net amount if the customer was charged once, possibly in parts. Otherwise returns
 /// the amount of each charge, if all are equal.
-fn paid(case: &Case, triage: &Triage) -> Option<Money> {
+fn amount_for_reply(case: &Case, triage: &SupportCaseVerdict) -> Option<Money> {
     let took = |name: &ProviderRef| {
-        let charge = row(case, name)?;
-        money(charge.captured.or(charge.amount), charge.currency.as_ref())
+        let charge = find_charge_by_id(case, name)?;
+        money_if_known(charge.captured.or(charge.amount), charge.currency.as_ref())
             .filter(|money| money.minor > 0)
     };
     let mut parts = triage.charges.iter().map(took);
     let first = parts.next()??;
     if triage.verdict != Verdict::ChargedOnce {
-        let same =
-            parts.all(|other| other.as_ref() == Some(&first)) && reduced(case, triage).is_empty();
+        let same = parts.all(|other| other.as_ref() == Some(&first))
+            && partial_refunds(case, triage).is_empty();
         let is_sure =
             triage.confidence == Confidence::High || triage.verdict == Verdict::PaidNotRecorded;
         return (same && is_sure).then_some(first);
     }
     let taken = parts.try_fold(first, |sum, part| sum.checked_add(&part?).ok())?;
-    let left =
-        reduced(case, triage)
-            .into_iter()
-            .try_fold(taken.minor, |left, back| match back {
-                Back::Of(back) => left.checked_sub(back).filter(|left| *left > 0),
-                Back::InReport => None,
-            })?;
+    let left = partial_refunds(case, triage)
+        .into_iter()
+        .try_fold(taken.minor, |left, back| match back {
+            PartialRefundAmount::Of(back) => left.checked_sub(back).filter(|left| *left > 0),
+            PartialRefundAmount::InReport => None,
+        })?;
     Some(Money {
         minor: left,
         ..taken
     })
 }
 
-/// Returns what support asks of payments on-call, if the next step is theirs.
-pub fn request_for_on_call(triage: &Triage) -> Option<String> {
+/// Returns the message from support to the payments on-call engineer, if the next action is that engineer's.
+pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String> {
     let request = match triage.next {
         Next::RefundOne => "Please refund the charge too many",
         Next::Resume => "Please resume the payment",
@@ -198,9 +215,9 @@ pub fn request_for_on_call(triage: &Triage) -> Option<String> {
         Next::TellCustomer | Next::Lookup | Next::Wait => return None,
     };
     let subject = triage
-        .order_labels()
+        .format_order_numbers()
         .map_or_else(|| "a payment".to_owned(), |order| format!("order {order}"));
-    let refunds = triage.to_refund();
+    let refunds = triage.charges_to_refund();
     let refunds: Vec<String> = refunds
         .map(|one| format!(", {} ({})", one.charge, one.money))
         .collect();
@@ -213,7 +230,12 @@ pub fn request_for_on_call(triage: &Triage) -> Option<String> {
 
 /// Returns the summary for engineering, with UTC times, provider ids and the command that repeats
 /// the query (`link`).
-pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> String {
+pub fn engineering_summary(
+    case: &Case,
+    triage: &SupportCaseVerdict,
+    link: &str,
+    now: Instant,
+) -> String {
     let mut text = String::new();
     let mut line = |message: String| {
         // A newline inside an id must not start a new line of the summary. Writing to a `String`
@@ -229,7 +251,7 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
         triage.verdict.as_str(),
         triage.confidence.as_str()
     ));
-    if let Some(orders) = triage.order_labels() {
+    if let Some(orders) = triage.format_order_numbers() {
         line(format!("Order: {orders}."));
     }
     if let Some(cause) = triage.cause {
@@ -251,8 +273,8 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
     if !triage.too_much.is_empty() {
         line(format!("Overcharged: {}.", triage.too_much));
     }
-    for charge in triage.to_refund() {
-        line(format!("Refund {}.", charge.sentence()));
+    for charge in triage.charges_to_refund() {
+        line(format!("Refund {}.", charge.describe()));
     }
     for address in case.dashboard_links() {
         line(format!("Dashboard: {address}"));
@@ -273,7 +295,7 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
     line(format!(
         "{asked}As of {} {}. Check again: {link}",
         looked.format("%Y-%m-%d"),
-        clock(looked)
+        format_time_of_day(looked)
     ));
     text
 }

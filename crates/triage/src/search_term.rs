@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use super::candidates::{Candidate, MOST_CANDIDATES, Matched};
+use super::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, SearchMatchKind};
 use payments::ids::ProviderRef;
 use payments::money::Money;
 use payments::time::Instant;
@@ -19,16 +19,16 @@ mod hint;
 mod tidy;
 mod words;
 
-pub use amount::AskedAmount;
-pub use day::Span;
-use tidy::tidy;
-use words::{Word, numbers, words};
+pub use amount::SearchedAmount;
+pub use day::SearchPeriod;
+use tidy::normalise_pasted_text;
+use words::{PossibleIdWord, extract_id_words, extract_long_numbers};
 
-/// The most words that are also searched for in other spellings.
-const MOST_RESPELLED: usize = 3;
+/// The maximum number of words of a message that are also searched for in other spellings.
+const MAX_WORDS_IN_OTHER_SPELLINGS: usize = 3;
 
-/// The most terms that are named as not used.
-const MOST_UNUSED: usize = 8;
+/// The maximum number of search terms that are reported as unused.
+const MAX_REPORTED_UNUSED_TERMS: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -39,11 +39,12 @@ pub enum SearchTerm {
     Respelled(String),
     /// An e-mail address, or the last four digits of a card.
     Hint(String),
-    Paid(Paid),
+    Paid(AmountAndDateTerm),
 }
 
 impl SearchTerm {
-    /// The term as a provider's id, if it has that form: a short prefix, an underscore and a long rest.
+    /// Returns the search term as a provider's id, if it has that form: a short prefix, an underscore and a long
+    /// suffix.
     pub fn provider_id(&self) -> Option<ProviderRef> {
         let Self::Id(id) = self else { return None };
         let (prefix, rest) = id.split_once('_')?;
@@ -54,7 +55,7 @@ impl SearchTerm {
 }
 
 /// Returns the usual other spellings of an id, each of which an index can find.
-pub fn other_spellings(id: &str) -> Vec<String> {
+pub fn alternative_id_spellings(id: &str) -> Vec<String> {
     let (lower, upper) = (id.to_lowercase(), id.to_uppercase());
     let mut spellings = Vec::new();
     for spelling in [format!("#{id}"), format!("#{upper}"), lower, upper] {
@@ -71,78 +72,78 @@ fn is_plain_id(text: &str) -> bool {
 }
 
 /// The words of a text that a provider may be asked about. Other words of a customer's message are never sent anywhere.
-pub fn provider_ids_in(text: &str) -> Vec<ProviderRef> {
-    const MOST: usize = 3;
+pub fn extract_provider_ids(text: &str) -> Vec<ProviderRef> {
+    const MAX_PROVIDER_IDS: usize = 3;
     let text = text.trim();
     // Not every provider's ids have a prefix, so a single word is taken as it is.
     if !text.is_empty() && is_plain_id(text) {
         return vec![ProviderRef::new(text)];
     }
-    let terms = words(&tidy(text), "")
+    let terms = extract_id_words(&normalise_pasted_text(text), "")
         .into_iter()
         .map(|word| SearchTerm::Id(word.text));
     terms
         .filter_map(|term| term.provider_id())
-        .take(MOST)
+        .take(MAX_PROVIDER_IDS)
         .collect()
 }
 
 /// An amount and the time at which it was paid, as the customer gives them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Paid {
+pub struct AmountAndDateTerm {
     /// The amounts that the text may mean.
-    pub amounts: Vec<AskedAmount>,
+    pub amounts: Vec<SearchedAmount>,
     /// The periods to search. An ambiguous date gives more than one.
-    pub spans: Vec<Span>,
+    pub spans: Vec<SearchPeriod>,
 }
 
-impl Paid {
+impl AmountAndDateTerm {
     /// Whether the text may mean this amount.
-    pub fn means(&self, money: &Money) -> bool {
-        self.amounts.iter().any(|asked| asked.means(money))
+    pub fn matches_amount(&self, money: &Money) -> bool {
+        self.amounts.iter().any(|asked| asked.matches_money(money))
     }
 }
 
 /// The search terms of a text that have not been tried yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct SearchTerms {
+pub struct SearchTermQueue {
     whole: Option<SearchTerm>,
     more: VecDeque<SearchTerm>,
     /// The number of words that were tried.
     tried: usize,
-    /// The amount and day that the text gives. Results are checked against them.
-    given: Option<Paid>,
-    /// Whether a day was given.
+    /// The amount and date that the customer's message gives. Search results are checked against them.
+    given: Option<AmountAndDateTerm>,
+    /// Whether the customer's message names a date.
     dated: bool,
-    /// The words that are looked for as ids.
-    words: Vec<Word>,
-    /// The word that is being looked for.
-    current: Option<Word>,
+    /// The words of the customer's message that are searched for as ids.
+    words: Vec<PossibleIdWord>,
+    /// The word of the customer's message that is currently being searched for.
+    current: Option<PossibleIdWord>,
     /// The id whose other spellings are being looked for.
     respelling: Option<String>,
-    /// An id whose other spellings could not be looked for in time.
+    /// An id whose search in other spellings timed out.
     skipped: Option<String>,
-    /// The id or hint that is being looked for.
+    /// The id, e-mail address or card digits that are currently being searched for.
     searched: Option<String>,
-    /// The numbers, ids and hints of the text that have found nothing so far.
+    /// The numbers, ids, e-mail addresses and card digits of the message that have found nothing so far.
     unused: Vec<String>,
     /// Whether the text is more than one word.
     is_sentence: bool,
 }
 
-impl SearchTerms {
+impl SearchTermQueue {
     /// Extracts the search terms of a text. `now` is needed for words such as "yesterday".
     pub fn from_text(text: &str, now: Instant) -> Self {
         let text = text.trim();
-        let (mut hints, plain) = hint::hints(&tidy(text));
-        let (spans, rest) = day::spans(&plain, now);
+        let (mut hints, plain) = hint::extract_emails_and_card_digits(&normalise_pasted_text(text));
+        let (spans, rest) = day::extract_search_periods(&plain, now);
         let dated = rest != plain;
-        let (amounts, rest) = amount::amounts(&rest);
-        let given = Paid { amounts, spans };
+        let (amounts, rest) = amount::extract_amounts(&rest);
+        let given = AmountAndDateTerm { amounts, spans };
         let paid = (!given.amounts.is_empty()).then(|| SearchTerm::Paid(given.clone()));
         // A day or an amount is not an id. An order with that number would be somebody else's.
-        let words = words(&rest, &tidy(text));
-        let mut ignored = numbers(&rest);
+        let words = extract_id_words(&rest, &normalise_pasted_text(text));
+        let mut ignored = extract_long_numbers(&rest);
         ignored.retain(|number| words.iter().all(|word| word.text != *number));
         // Beside an amount, four digits may be those of a card.
         if paid.is_some() && hints.is_empty() {
@@ -162,15 +163,20 @@ impl SearchTerms {
             .chain(with_digit)
             .chain(ignored)
         {
-            if unused.len() < MOST_UNUSED && unused.iter().all(|known| known != term) {
+            if unused.len() < MAX_REPORTED_UNUSED_TERMS && unused.iter().all(|known| known != term)
+            {
                 unused.push(term.to_owned());
             }
         }
         let new = words.iter().filter(|word| word.text != text);
         let ids = new.map(|word| SearchTerm::Id(word.text.clone()));
         // Of a message's words, those with a digit are the likelier ids.
-        let has_digit = |word: &&Word| words.len() == 1 || word.text.contains(char::is_numeric);
-        let respelled = words.iter().filter(has_digit).take(MOST_RESPELLED);
+        let has_digit =
+            |word: &&PossibleIdWord| words.len() == 1 || word.text.contains(char::is_numeric);
+        let respelled = words
+            .iter()
+            .filter(has_digit)
+            .take(MAX_WORDS_IN_OTHER_SPELLINGS);
         let more = ids
             .chain(respelled.map(|word| SearchTerm::Respelled(word.text.clone())))
             .chain(hints.into_iter().map(SearchTerm::Hint))
@@ -192,14 +198,18 @@ impl SearchTerms {
         }
     }
 
-    /// Judges the results of the current term. An order's number wins over equal row ids.
-    pub fn check(&mut self, mut found: Vec<Candidate>) -> Vec<Candidate> {
+    /// Filters the results of the current search term and marks the uncertain ones. A match on an order number takes
+    /// precedence over equal row ids.
+    pub fn filter_results(
+        &mut self,
+        mut found: Vec<PaymentSearchMatch>,
+    ) -> Vec<PaymentSearchMatch> {
         if let Some(term) = &self.searched
-            && found.iter().any(|one| one.is_order_numbered(term))
+            && found.iter().any(|one| one.is_found_by_order_number(term))
         {
             found.retain(|one| !one.is_found_by_row_id(term));
         }
-        let found = self.mark_uncertain(found);
+        let found = self.mark_uncertain_matches(found);
         if !found.is_empty() {
             let (is_whole, searched) = (self.tried == 0, self.searched.as_ref());
             self.unused
@@ -208,20 +218,23 @@ impl SearchTerms {
         found
     }
 
-    /// The numbers, ids, card digits and addresses of the text on which no result rests.
-    pub fn unused(&self) -> &[String] {
+    /// Returns the numbers, ids, card digits and addresses in the text that contributed to no result.
+    pub fn unused_terms(&self) -> &[String] {
         &self.unused
     }
 
-    /// Marks a result as uncertain if a word found it that may mean something else, or if its amount
-    /// or day differs from the text's.
-    fn mark_uncertain(&self, found: Vec<Candidate>) -> Vec<Candidate> {
+    /// Marks a search result as uncertain if the word that found it may mean something else, or if its amount or date
+    /// differs from the message's.
+    fn mark_uncertain_matches(&self, found: Vec<PaymentSearchMatch>) -> Vec<PaymentSearchMatch> {
         let Some(given) = &self.given else {
             return found;
         };
-        let fits = |one: &Candidate| {
+        let fits = |one: &PaymentSearchMatch| {
             let amount = given.amounts.is_empty()
-                || one.money.as_ref().is_none_or(|money| given.means(money));
+                || one
+                    .money
+                    .as_ref()
+                    .is_none_or(|money| given.matches_amount(money));
             let inside = |at: Instant| {
                 given
                     .spans
@@ -230,28 +243,32 @@ impl SearchTerms {
             };
             amount && (!self.dated || one.at.is_none_or(inside))
         };
-        let is_named_by = |word: &Word, one: &Candidate| {
+        let is_named_by = |word: &PossibleIdWord, one: &PaymentSearchMatch| {
             let is_number = self.is_sentence && word.text.bytes().all(|byte| byte.is_ascii_digit());
-            word.names(&one.why) && !(is_number && one.is_found_by_row_id(&word.text))
+            word.is_trusted_as_id_kind(&one.why)
+                && !(is_number && one.is_found_by_row_id(&word.text))
         };
-        let mark = |one: Candidate| match one.matched {
-            Matched::Id
+        let mark = |one: PaymentSearchMatch| match one.matched {
+            SearchMatchKind::Id
                 if !fits(&one)
                     || self
                         .current
                         .as_ref()
                         .is_some_and(|word| !is_named_by(word, &one)) =>
             {
-                Candidate {
-                    matched: Matched::Word,
+                PaymentSearchMatch {
+                    matched: SearchMatchKind::Word,
                     ..one
                 }
             }
-            Matched::Id | Matched::Word | Matched::Amount | Matched::Hint => one,
+            SearchMatchKind::Id
+            | SearchMatchKind::Word
+            | SearchMatchKind::Amount
+            | SearchMatchKind::Hint => one,
         };
         found
             .into_iter()
-            .filter(|one| one.matched != Matched::Hint || fits(one))
+            .filter(|one| one.matched != SearchMatchKind::Hint || fits(one))
             .map(mark)
             .collect()
     }
@@ -267,7 +284,7 @@ impl SearchTerms {
             self.more.front(),
             Some(SearchTerm::Respelled(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_))
         );
-        if whole_was_it || found >= MOST_CANDIDATES || (no_id_is_left && found > 0) {
+        if whole_was_it || found >= MAX_SEARCH_CANDIDATES || (no_id_is_left && found > 0) {
             self.more.clear();
         }
         self.tried = self.tried.saturating_add(1);
@@ -275,7 +292,9 @@ impl SearchTerms {
         let word = |id: &str| self.words.iter().find(|word| word.text == id);
         self.current = match &term {
             SearchTerm::Id(id) => word(id).cloned(),
-            SearchTerm::Respelled(id) => word(id).map(Word::respelled),
+            SearchTerm::Respelled(id) => {
+                word(id).map(PossibleIdWord::for_alternative_spelling_search)
+            }
             SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
         };
         self.searched = match &term {
@@ -291,8 +310,8 @@ impl SearchTerms {
         Some(term)
     }
 
-    /// Records that the current term has timed out, and returns whether the search can go on. It
-    /// can after a search in any letter case, which may have to read a whole table.
+    /// Records that the current search term has timed out, and returns whether the search can go on. It can if that was
+    /// a search in any letter case, which may have to read a whole table.
     pub fn skip_after_timeout(&mut self) -> bool {
         let Some(id) = self.respelling.take() else {
             return false;
@@ -302,7 +321,7 @@ impl SearchTerms {
     }
 
     /// Explains why a search without results may have missed something.
-    pub fn gap(&self) -> Option<String> {
+    pub fn incomplete_search_warning(&self) -> Option<String> {
         let id = self.skipped.as_ref()?;
         Some(format!(
             "nothing matches exactly, and the search for {id:?} in another letter case timed out. \
@@ -311,16 +330,16 @@ impl SearchTerms {
     }
 }
 
-/// Says which terms the results do not rest on, if there are any.
-pub fn unused_sentence(terms: &[String]) -> Option<String> {
+/// Returns a sentence that lists the search terms which contributed to no result, if there are any.
+pub fn unused_terms_message(terms: &[String]) -> Option<String> {
     (!terms.is_empty()).then(|| format!("Not used to find this: {}.", terms.join(", ")))
 }
 
 /// Returns the ids that a text may contain. A single word counts as an id.
-pub fn ids_in(text: &str) -> Vec<String> {
+pub fn extract_possible_ids(text: &str) -> Vec<String> {
     let text = text.trim();
     if text.contains(char::is_whitespace) {
-        words(&tidy(text), "")
+        extract_id_words(&normalise_pasted_text(text), "")
             .into_iter()
             .map(|word| word.text)
             .collect()

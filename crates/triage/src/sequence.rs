@@ -4,33 +4,35 @@
 //! Every arrow represents a real row, in time order. A lost response is drawn as lost, and the lane
 //! of a dead worker ends.
 
-use crate::lanes::{Entry, Lane, Lanes};
-use crate::page::SHOWN;
+use crate::lanes::{CaseTimeline, CaseTimelineEntry, TimelineLane};
+use crate::page::MAX_SHOWN_TIMELINE_ENTRIES;
 use chrono::TimeDelta;
 use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, Keep, columns, cut, fit};
+use payments::text::wide::{
+    Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
+};
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 use std::cmp::Ordering;
 
 /// The meaning of a part of the diagram, which decides its colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tone {
+pub enum DiagramColourRole {
     Line,
     Plain,
     /// A refused request or a late response.
     Caution,
     /// A lost response or a dead worker.
     Bad,
-    /// Not known.
+    /// The colour role of an event whose outcome is not known.
     Unknown,
     /// An operator's action.
     Person,
 }
 
-/// The lanes that a step connects, or the lane on which it happens.
+/// The lanes that an event of the sequence diagram connects, or the lane on which it happens.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Way {
+enum DiagramEventShape {
     Arrow(String, String),
     /// A response that did not arrive.
     Lost(String, String),
@@ -39,55 +41,55 @@ enum Way {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Step {
+struct SequenceDiagramEvent {
     at: Instant,
-    way: Way,
+    way: DiagramEventShape,
     words: String,
-    tone: Tone,
+    tone: DiagramColourRole,
     times: usize,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Sequence {
+pub struct SequenceDiagram {
     lanes: Vec<String>,
-    steps: Vec<Step>,
-    /// Entries without a time, which are listed below the lanes.
+    steps: Vec<SequenceDiagramEvent>,
+    /// The timeline entries that have no time. They are listed below the diagram.
     notes: Vec<String>,
 }
 
-pub type Drawn = Vec<(Tone, String)>;
+pub type DiagramRow = Vec<(DiagramColourRole, String)>;
 
 /// The width of the time column to the left of the lanes.
-const TIME: usize = 9;
-const RECORD: &str = "record";
-const CLIENT: &str = "client";
-const SERVICE: &str = "service";
-const PROVIDER: &str = "provider";
+const TIME_COLUMN_WIDTH: usize = 9;
+const RECORD_LANE_NAME: &str = "record";
+const CLIENT_LANE_NAME: &str = "client";
+const SERVICE_LANE_NAME: &str = "service";
+const PROVIDER_LANE_NAME: &str = "provider";
 
-impl Sequence {
-    /// Builds the diagram from a record's timeline. `deaths` has the time, name and cause of each
-    /// worker that ended.
+impl SequenceDiagram {
+    /// Builds the diagram from an idempotency record's timeline. `deaths` has the time, name and cause of each worker
+    /// that ended.
     pub fn from_timeline(
         entries: &[TimelineEntry],
         provider: &str,
         deaths: &[(Instant, String, String)],
     ) -> Self {
-        let mut steps: Vec<Step> = entries
+        let mut steps: Vec<SequenceDiagramEvent> = entries
             .iter()
-            .map(|entry| step(entry, entries, provider))
+            .map(|entry| timeline_entry_to_diagram_event(entry, entries, provider))
             .collect();
-        let lanes = lanes(&steps, provider);
+        let lanes = ordered_lane_names(&steps, provider);
         for (at, who, how) in deaths.iter().filter(|(_, who, _)| lanes.contains(who)) {
-            steps.push(Step {
+            steps.push(SequenceDiagramEvent {
                 at: *at,
-                way: Way::Dies(who.clone()),
+                way: DiagramEventShape::Dies(who.clone()),
                 words: how.clone(),
-                tone: Tone::Bad,
+                tone: DiagramColourRole::Bad,
                 times: 1,
             });
         }
         // Sort a request before its effects, which may have the same timestamp.
-        let sent = |step: &Step| matches!(&step.way, Way::Arrow(from, _) if from == CLIENT);
+        let sent = |step: &SequenceDiagramEvent| matches!(&step.way, DiagramEventShape::Arrow(from, _) if from == CLIENT_LANE_NAME);
         steps.sort_by_key(|step| {
             if sent(step) {
                 step.at - TimeDelta::milliseconds(20)
@@ -97,38 +99,41 @@ impl Sequence {
         });
         Self {
             lanes,
-            steps: folded(steps),
+            steps: collapse_repeated_diagram_events(steps),
             notes: Vec::new(),
         }
     }
 
-    /// Reads the timeline of a case. Its rows name no pod: one lane stands for the service.
-    pub fn from_lanes(case: &Lanes) -> Self {
-        let words = |entry: &Entry| {
+    /// Builds the diagram from the timeline of a support case. Its rows name no pod, so one lane stands for the whole
+    /// service.
+    pub fn from_case_timeline(case: &CaseTimeline) -> Self {
+        let words = |entry: &CaseTimelineEntry| {
             entry
                 .reference
                 .iter()
                 .fold(entry.what.clone(), |what, id| format!("{what}  {id}"))
         };
-        let step = |entry: &Entry| {
+        let step = |entry: &CaseTimelineEntry| {
             let (from, to) = match entry.lane {
-                Lane::Client => (CLIENT, SERVICE),
-                Lane::Api => (SERVICE, CLIENT),
-                Lane::Record => (RECORD, RECORD),
-                Lane::Provider => (PROVIDER, PROVIDER),
-                Lane::Webhook | Lane::Settlement => (PROVIDER, RECORD),
+                TimelineLane::Client => (CLIENT_LANE_NAME, SERVICE_LANE_NAME),
+                TimelineLane::Api => (SERVICE_LANE_NAME, CLIENT_LANE_NAME),
+                TimelineLane::Record => (RECORD_LANE_NAME, RECORD_LANE_NAME),
+                TimelineLane::Provider => (PROVIDER_LANE_NAME, PROVIDER_LANE_NAME),
+                TimelineLane::Webhook | TimelineLane::Settlement => {
+                    (PROVIDER_LANE_NAME, RECORD_LANE_NAME)
+                }
             };
             let way = if from == to {
-                Way::At(to.into())
+                DiagramEventShape::At(to.into())
             } else {
-                Way::Arrow(from.into(), to.into())
+                DiagramEventShape::Arrow(from.into(), to.into())
             };
-            let tone = if entry.lane == Lane::Provider {
-                Tone::Caution
+            let tone = if entry.lane == TimelineLane::Provider {
+                DiagramColourRole::Caution
             } else {
-                Tone::Plain
+                DiagramColourRole::Plain
             };
-            Some(Step {
+            Some(SequenceDiagramEvent {
                 at: entry.at?,
                 way,
                 words: words(entry),
@@ -136,52 +141,53 @@ impl Sequence {
                 times: 1,
             })
         };
-        let shown = case.entries.iter().take(SHOWN);
-        let steps: Vec<Step> = shown.clone().filter_map(step).collect();
+        let shown = case.entries.iter().take(MAX_SHOWN_TIMELINE_ENTRIES);
+        let steps: Vec<SequenceDiagramEvent> = shown.clone().filter_map(step).collect();
         let mut notes: Vec<String> = shown
             .filter(|entry| entry.at.is_none())
             .map(words)
             .collect();
-        notes.extend(
-            case.entries
-                .get(SHOWN)
-                .map(|_| format!("and {} more entries", case.entries.len() - SHOWN)),
-        );
+        notes.extend(case.entries.get(MAX_SHOWN_TIMELINE_ENTRIES).map(|_| {
+            format!(
+                "and {} more entries",
+                case.entries.len() - MAX_SHOWN_TIMELINE_ENTRIES
+            )
+        }));
         notes.extend(
             case.gaps
                 .iter()
                 .map(|(lane, gap)| format!("{}: {}", lane.as_str(), gap.as_str())),
         );
         Self {
-            lanes: lanes(&steps, PROVIDER),
-            steps: folded(steps),
+            lanes: ordered_lane_names(&steps, PROVIDER_LANE_NAME),
+            steps: collapse_repeated_diagram_events(steps),
             notes,
         }
     }
 
-    /// Returns the time of the first step.
-    pub fn start(&self) -> Option<Instant> {
+    /// Returns the time of the diagram's first event.
+    pub fn start_time(&self) -> Option<Instant> {
         self.steps.first().map(|step| step.at)
     }
 
     /// Whether the lanes are wide enough for their labels.
-    pub fn fits(&self, width: usize) -> bool {
-        self.lanes.len() > 1 && width.saturating_sub(TIME) / self.lanes.len() >= 14
+    pub fn fits_in_width(&self, width: usize) -> bool {
+        self.lanes.len() > 1 && width.saturating_sub(TIME_COLUMN_WIDTH) / self.lanes.len() >= 14
     }
 
-    /// Draws it at a width: the names of the lanes, then a row for each step.
-    pub fn draw(&self, width: usize, charset: Charset) -> Vec<Drawn> {
-        let gap = width.saturating_sub(TIME) / self.lanes.len().max(1);
+    /// Draws the diagram at the given width: the names of the lanes, then a row for each event.
+    pub fn draw(&self, width: usize, charset: Charset) -> Vec<DiagramRow> {
+        let gap = width.saturating_sub(TIME_COLUMN_WIDTH) / self.lanes.len().max(1);
         let names: String = self
             .lanes
             .iter()
-            .map(|lane| fit(lane, gap, Align::Left, Keep::Start, charset))
+            .map(|lane| fit_to_width(lane, gap, Align::Left, EndKeptOnTruncation::Start, charset))
             .collect();
         let mut rows = vec![vec![
-            (Tone::Line, format!("{:>7}  ", "s")),
-            (Tone::Plain, names),
+            (DiagramColourRole::Line, format!("{:>7}  ", "s")),
+            (DiagramColourRole::Plain, names),
         ]];
-        let start = self.start();
+        let start = self.start_time();
         let mut dead: Vec<usize> = Vec::new();
         let mut last = String::new();
         for step in &self.steps {
@@ -197,17 +203,22 @@ impl Sequence {
             } else {
                 last.clone_from(&time);
             }
-            let mut row = vec![(Tone::Line, format!("{time:>7}  "))];
-            row.extend(self.row(step, gap, &dead, charset));
+            let mut row = vec![(DiagramColourRole::Line, format!("{time:>7}  "))];
+            row.extend(self.draw_event_row(step, gap, &dead, charset));
             rows.push(row);
-            if let Way::Dies(who) = &step.way {
-                dead.extend(self.place(who));
+            if let DiagramEventShape::Dies(who) = &step.way {
+                dead.extend(self.lane_index(who));
             }
         }
         let note = |text| {
             vec![(
-                Tone::Line,
-                cut(&format!("{:TIME$}{text}", ""), width, Keep::Start, charset),
+                DiagramColourRole::Line,
+                truncate_to_width(
+                    &format!("{:TIME_COLUMN_WIDTH$}{text}", ""),
+                    width,
+                    EndKeptOnTruncation::Start,
+                    charset,
+                ),
             )]
         };
         rows.into_iter()
@@ -215,26 +226,38 @@ impl Sequence {
             .collect()
     }
 
-    fn place(&self, lane: &str) -> Option<usize> {
+    fn lane_index(&self, lane: &str) -> Option<usize> {
         self.lanes.iter().position(|other| other == lane)
     }
 
-    /// The lines of the lanes from one column to another.
-    fn lines(&self, from: usize, to: usize, gap: usize, dead: &[usize]) -> (Tone, String) {
+    /// Draws the vertical lines of the lanes from one column to another.
+    fn draw_lifelines(
+        &self,
+        from: usize,
+        to: usize,
+        gap: usize,
+        dead: &[usize],
+    ) -> (DiagramColourRole, String) {
         let stands = |column: usize| {
             column.is_multiple_of(gap)
                 && column / gap < self.lanes.len()
                 && !dead.contains(&(column / gap))
         };
         (
-            Tone::Line,
+            DiagramColourRole::Line,
             (from..to)
                 .map(|column| if stands(column) { '│' } else { ' ' })
                 .collect(),
         )
     }
 
-    fn row(&self, step: &Step, gap: usize, dead: &[usize], charset: Charset) -> Drawn {
+    fn draw_event_row(
+        &self,
+        step: &SequenceDiagramEvent,
+        gap: usize,
+        dead: &[usize],
+        charset: Charset,
+    ) -> DiagramRow {
         // The repeat count is kept even when the label is truncated.
         let times = if step.times > 1 {
             format!("  ×{}", step.times)
@@ -244,27 +267,27 @@ impl Sequence {
         let cut = |room: usize| {
             format!(
                 "{}{times}",
-                cut(
+                truncate_to_width(
                     &step.words,
-                    room.saturating_sub(columns(&times, charset)),
-                    Keep::Start,
+                    room.saturating_sub(escaped_text_width(&times, charset)),
+                    EndKeptOnTruncation::Start,
                     charset
                 )
             )
         };
         let all = self.lanes.len() * gap;
-        let width = |text: &str| columns(text, charset);
+        let width = |text: &str| escaped_text_width(text, charset);
         let (from, to) = match &step.way {
-            Way::Arrow(from, to) | Way::Lost(from, to) => (from, to),
-            Way::At(lane) | Way::Dies(lane) => (lane, lane),
+            DiagramEventShape::Arrow(from, to) | DiagramEventShape::Lost(from, to) => (from, to),
+            DiagramEventShape::At(lane) | DiagramEventShape::Dies(lane) => (lane, lane),
         };
-        let [a, b] = [from, to].map(|lane| self.place(lane).unwrap_or(0) * gap);
+        let [a, b] = [from, to].map(|lane| self.lane_index(lane).unwrap_or(0) * gap);
         let (left, right) = (a.min(b), a.max(b));
         let (start, dash, end) = match (&step.way, a.cmp(&b)) {
-            (Way::Dies(_), _) => ("✗", "", ""),
+            (DiagramEventShape::Dies(_), _) => ("✗", "", ""),
             (_, Ordering::Equal) => ("●", "", ""),
-            (Way::Lost(..), Ordering::Less) => ("├╌╌", "╌", "✗│"),
-            (Way::Lost(..), Ordering::Greater) => ("│✗╌", "╌", "╌┤"),
+            (DiagramEventShape::Lost(..), Ordering::Less) => ("├╌╌", "╌", "✗│"),
+            (DiagramEventShape::Lost(..), Ordering::Greater) => ("│✗╌", "╌", "╌┤"),
             (_, Ordering::Less) => ("├──", "─", "▶│"),
             (_, Ordering::Greater) => ("│◀─", "─", "─┤"),
         };
@@ -284,18 +307,25 @@ impl Sequence {
             needs if needs <= behind => (left, format!("{bare} {text}")),
             needs => (before.saturating_sub(needs), format!("{text} {bare}")),
         };
-        let after = self.lines(x + width(&drawn), all, gap, dead);
-        vec![self.lines(0, x, gap, dead), (step.tone, drawn), after]
+        let after = self.draw_lifelines(x + width(&drawn), all, gap, dead);
+        vec![
+            self.draw_lifelines(0, x, gap, dead),
+            (step.tone, drawn),
+            after,
+        ]
     }
 }
 
-/// The lanes in the order of a request: client, workers, record, provider, people.
-fn lanes(steps: &[Step], provider: &str) -> Vec<String> {
+/// Returns the diagram's lanes in the order in which a request passes them: client, workers, idempotency record,
+/// provider, people.
+fn ordered_lane_names(steps: &[SequenceDiagramEvent], provider: &str) -> Vec<String> {
     let mut lanes: Vec<String> = Vec::new();
     for step in steps {
         let named = match &step.way {
-            Way::Arrow(from, to) | Way::Lost(from, to) => vec![from, to],
-            Way::At(lane) | Way::Dies(lane) => vec![lane],
+            DiagramEventShape::Arrow(from, to) | DiagramEventShape::Lost(from, to) => {
+                vec![from, to]
+            }
+            DiagramEventShape::At(lane) | DiagramEventShape::Dies(lane) => vec![lane],
         };
         for name in named {
             if !lanes.contains(name) {
@@ -305,15 +335,17 @@ fn lanes(steps: &[Step], provider: &str) -> Vec<String> {
     }
     let people: Vec<&str> = steps
         .iter()
-        .filter(|step| step.tone == Tone::Person)
+        .filter(|step| step.tone == DiagramColourRole::Person)
         .filter_map(|step| match &step.way {
-            Way::Arrow(from, _) => Some(from.as_str()),
-            Way::Lost(..) | Way::At(_) | Way::Dies(_) => None,
+            DiagramEventShape::Arrow(from, _) => Some(from.as_str()),
+            DiagramEventShape::Lost(..) | DiagramEventShape::At(_) | DiagramEventShape::Dies(_) => {
+                None
+            }
         })
         .collect();
     let rank = |lane: &String| match lane.as_str() {
-        CLIENT => 0,
-        RECORD => 2,
+        CLIENT_LANE_NAME => 0,
+        RECORD_LANE_NAME => 2,
         name if name == provider => 3,
         name if people.contains(&name) => 4,
         _ => 1,
@@ -322,8 +354,12 @@ fn lanes(steps: &[Step], provider: &str) -> Vec<String> {
     lanes
 }
 
-/// Converts one timeline entry to a step of the diagram.
-fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
+/// Converts one timeline entry to an event of the sequence diagram.
+fn timeline_entry_to_diagram_event(
+    entry: &TimelineEntry,
+    all: &[TimelineEntry],
+    provider: &str,
+) -> SequenceDiagramEvent {
     let parts: Vec<&str> = entry
         .detail
         .as_deref()
@@ -343,23 +379,23 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
     let (way, words, tone) = match entry.lane.as_str() {
         "client" => {
             let words = format!("{}{money}", what.trim_start_matches("sent "));
-            let way = match received(entry, all) {
-                Some(pod) => Way::Arrow(CLIENT.to_owned(), pod),
-                None => Way::At(CLIENT.to_owned()),
+            let way = match pod_that_received_request(entry, all) {
+                Some(pod) => DiagramEventShape::Arrow(CLIENT_LANE_NAME.to_owned(), pod),
+                None => DiagramEventShape::At(CLIENT_LANE_NAME.to_owned()),
             };
-            (way, words, Tone::Plain)
+            (way, words, DiagramColourRole::Plain)
         }
         "api" => {
             let code = what.trim_start_matches("answered ");
             let tone = if code.starts_with('2') {
-                Tone::Plain
+                DiagramColourRole::Plain
             } else {
-                Tone::Caution
+                DiagramColourRole::Caution
             };
             (
-                Way::Arrow(
-                    worker(entry).unwrap_or_else(|| "API".to_owned()),
-                    CLIENT.to_owned(),
+                DiagramEventShape::Arrow(
+                    pod_named_in_response(entry).unwrap_or_else(|| "API".to_owned()),
+                    CLIENT_LANE_NAME.to_owned(),
                 ),
                 code.to_owned(),
                 tone,
@@ -375,9 +411,9 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
                 .find(|part| part.starts_with("key "))
                 .map_or_else(String::new, |key| format!(", {key}"));
             (
-                Way::Arrow(pod, provider.to_owned()),
+                DiagramEventShape::Arrow(pod, provider.to_owned()),
                 format!("{}{key}", what.trim_end_matches(" sent")),
-                Tone::Plain,
+                DiagramColourRole::Plain,
             )
         }
         "provider" => {
@@ -388,49 +424,61 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
                 .and_then(|sent| sent.detail.as_deref()?.rsplit(", ").next())
                 .unwrap_or("API")
                 .to_owned();
-            let way = if bad { Way::Lost } else { Way::Arrow };
+            let way = if bad {
+                DiagramEventShape::Lost
+            } else {
+                DiagramEventShape::Arrow
+            };
             (
                 way(provider.to_owned(), pod),
                 what.to_owned(),
-                if bad { Tone::Bad } else { Tone::Plain },
+                if bad {
+                    DiagramColourRole::Bad
+                } else {
+                    DiagramColourRole::Plain
+                },
             )
         }
         "webhook" | "settlement" => (
-            Way::Arrow(provider.to_owned(), RECORD.to_owned()),
+            DiagramEventShape::Arrow(provider.to_owned(), RECORD_LANE_NAME.to_owned()),
             format!("{what}{money}"),
-            Tone::Plain,
+            DiagramColourRole::Plain,
         ),
         "operator" => (
-            Way::Arrow(
+            DiagramEventShape::Arrow(
                 by.unwrap_or_else(|| "operator".to_owned()),
-                RECORD.to_owned(),
+                RECORD_LANE_NAME.to_owned(),
             ),
             what.to_owned(),
-            Tone::Person,
+            DiagramColourRole::Person,
         ),
         _ => {
             let unknown = what.ends_with("unknown");
             let tone = if unknown {
-                Tone::Unknown
+                DiagramColourRole::Unknown
             } else if what.starts_with("lease ended") {
-                Tone::Caution
+                DiagramColourRole::Caution
             } else {
-                Tone::Plain
+                DiagramColourRole::Plain
             };
             match by {
                 Some(by) => {
                     let what = what.replace("lease taken", "lease");
                     (
-                        Way::Arrow(by, RECORD.to_owned()),
+                        DiagramEventShape::Arrow(by, RECORD_LANE_NAME.to_owned()),
                         format!("{what}{money}"),
                         tone,
                     )
                 }
-                None => (Way::At(RECORD.to_owned()), format!("{what}{money}"), tone),
+                None => (
+                    DiagramEventShape::At(RECORD_LANE_NAME.to_owned()),
+                    format!("{what}{money}"),
+                    tone,
+                ),
             }
         }
     };
-    Step {
+    SequenceDiagramEvent {
         at: entry.at,
         way,
         words,
@@ -441,7 +489,7 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
 
 /// Returns the pod that received a request, by finding the response whose duration matches. `None`
 /// unless exactly one pod matches.
-fn received(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
+fn pod_that_received_request(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
     let is_answer = |other: &&TimelineEntry| {
         let took = other
             .detail
@@ -453,21 +501,26 @@ fn received(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
         let passed = other.at.signed_duration_since(entry.at).num_milliseconds();
         other.lane == "api" && took.is_some_and(|took| took.abs_diff(passed) <= 1)
     };
-    let mut pods: Vec<String> = all.iter().filter(is_answer).filter_map(worker).collect();
+    let mut pods: Vec<String> = all
+        .iter()
+        .filter(is_answer)
+        .filter_map(pod_named_in_response)
+        .collect();
     pods.dedup();
     pods.pop().filter(|_| pods.is_empty())
 }
 
-/// Returns the pod that a response names first.
-fn worker(entry: &TimelineEntry) -> Option<String> {
+/// Returns the name of the service pod with which the detail text of a response entry begins.
+fn pod_named_in_response(entry: &TimelineEntry) -> Option<String> {
     let first = entry.detail.as_deref()?.split(", ").next()?;
     (!first.is_empty() && !first.contains(' ')).then(|| first.to_owned())
 }
 
-/// Collapses repeats of one or two steps, and counts them.
-fn folded(steps: Vec<Step>) -> Vec<Step> {
-    let mut kept: Vec<Step> = Vec::new();
-    let same = |a: &Step, b: &Step| a.way == b.way && a.words == b.words;
+/// Collapses repeats of one or two diagram events, and counts them.
+fn collapse_repeated_diagram_events(steps: Vec<SequenceDiagramEvent>) -> Vec<SequenceDiagramEvent> {
+    let mut kept: Vec<SequenceDiagramEvent> = Vec::new();
+    let same =
+        |a: &SequenceDiagramEvent, b: &SequenceDiagramEvent| a.way == b.way && a.words == b.words;
     for step in steps {
         kept.push(step);
         let repeated = match kept.as_slice() {

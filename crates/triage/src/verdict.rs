@@ -39,8 +39,8 @@ mod unattributed;
 
 pub use crate::next::Next;
 pub use cause::Cause;
-pub(crate) use place::contains_case_key;
-pub use report_evidence::report_evidence;
+pub(crate) use place::contains_known_idempotency_key;
+pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ pub enum Verdict {
 /// An additional fact about a customer who was charged once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Note {
+pub enum ChargedOnceNote {
     /// A retry got the stored response.
     Replayed,
     /// The other line on the statement is a hold that was never captured.
@@ -93,12 +93,12 @@ pub enum Confidence {
 
 /// The answer to one support question.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Triage {
+pub struct SupportCaseVerdict {
     pub verdict: Verdict,
     /// The cause of a double charge. A leak across scopes is reported whatever the verdict.
     pub cause: Option<Cause>,
     /// An additional fact, if the customer was charged once.
-    pub note: Option<Note>,
+    pub note: Option<ChargedOnceNote>,
     /// The charges that were captured and are not refunded, sorted.
     pub charges: Vec<ProviderRef>,
     pub next: Next,
@@ -114,11 +114,11 @@ pub struct Triage {
     pub too_much: Totals,
     /// The verdict on each order that the question is about, most urgent first.
     #[serde(default)]
-    pub orders: Vec<OrderAnswer>,
+    pub orders: Vec<OrderVerdict>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OrderAnswer {
+pub struct OrderVerdict {
     /// The order. Absent for a charge or payment that names none.
     pub order: Option<OrderId>,
     /// The order number that customers quote, where the mapping has `orders.code`.
@@ -138,36 +138,43 @@ pub struct OrderAnswer {
     pub confidence: Confidence,
 }
 
-impl OrderAnswer {
-    /// The order as a customer would name it.
-    pub fn label(&self) -> Option<&OrderId> {
+impl OrderVerdict {
+    /// Returns the order number that customers quote, or else the order id.
+    pub fn order_number(&self) -> Option<&OrderId> {
         self.order_code.as_ref().or(self.order.as_ref())
     }
 }
 
-impl Triage {
-    /// The orders that the verdict is about, as a customer would name them. `None` when no row names one.
-    pub fn order_labels(&self) -> Option<String> {
-        const NAMED: usize = 5;
-        let is_meant = |one: &&OrderAnswer| {
+impl SupportCaseVerdict {
+    /// Lists the orders that the verdict is about, by the numbers that customers quote. Returns `None` if no row names
+    /// an order.
+    pub fn format_order_numbers(&self) -> Option<String> {
+        const MAX_LISTED_ORDERS: usize = 5;
+        let is_meant = |one: &&OrderVerdict| {
             one.verdict == self.verdict || self.orders.iter().all(|any| any.verdict != self.verdict)
         };
         let labels = self
             .orders
             .iter()
             .filter(is_meant)
-            .filter_map(OrderAnswer::label);
+            .filter_map(OrderVerdict::order_number);
         let labels: Vec<&str> = labels.map(OrderId::as_str).collect();
-        let named = labels.get(..NAMED).unwrap_or(&labels).join(", ");
+        let named = labels
+            .get(..MAX_LISTED_ORDERS)
+            .unwrap_or(&labels)
+            .join(", ");
         match labels.len() {
             0 => None,
-            1..=NAMED => Some(named),
-            count => Some(format!("{named} and {} more", count.saturating_sub(NAMED))),
+            1..=MAX_LISTED_ORDERS => Some(named),
+            count => Some(format!(
+                "{named} and {} more",
+                count.saturating_sub(MAX_LISTED_ORDERS)
+            )),
         }
     }
 
     /// Returns the charges to refund for all orders.
-    pub fn to_refund(&self) -> impl Iterator<Item = &ChargeToRefund> {
+    pub fn charges_to_refund(&self) -> impl Iterator<Item = &ChargeToRefund> {
         self.orders.iter().flat_map(|order| &order.to_refund)
     }
 }
@@ -187,7 +194,7 @@ impl Verdict {
     }
 }
 
-impl Note {
+impl ChargedOnceNote {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Replayed => "a retry got the stored response",
@@ -209,13 +216,16 @@ impl Confidence {
     }
 }
 
-/// Returns the verdict on a case. It claims nothing that the evidence does not support.
-pub fn judge(case: &Case) -> Triage {
-    let case_facts = case_facts::sort(case);
-    let mut triage = combine::answer(&case_facts);
-    triage.missing = missing::sources(case);
-    triage.missing.extend(not_queried::sentences(case));
-    if let Some(leak) = leak::find(&case_facts) {
+/// Returns the verdict on a support case, such as charged once or charged twice. It claims nothing that the evidence
+/// does not support.
+pub fn decide_support_case_verdict(case: &Case) -> SupportCaseVerdict {
+    let case_facts = case_facts::group_into_purchases(case);
+    let mut triage = combine::combine_purchase_verdicts(&case_facts);
+    triage.missing = missing::describe_missing_sources(case);
+    triage
+        .missing
+        .extend(not_queried::describe_incomplete_evidence(case));
+    if let Some(leak) = leak::find_cross_scope_leak(&case_facts) {
         triage.cause = Some(Cause::GlobalKey);
         triage.story = Some(match triage.story.take() {
             Some(story) => format!("{leak} {story}"),

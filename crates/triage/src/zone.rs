@@ -15,7 +15,8 @@ pub struct ShopZone {
 }
 
 impl ShopZone {
-    /// Returns `None` for UTC under any of its names. A zone without a place is named by its offset.
+    /// Creates a shop's time zone, or returns `None` for UTC under any of its names. A zone that is not named after a
+    /// place is named by its offset.
     pub fn new(name: String, offset_s: i32) -> Option<Self> {
         let is_place = name.contains('/') && !name.starts_with("Etc/");
         let name = if is_place {
@@ -28,7 +29,7 @@ impl ShopZone {
 }
 
 /// Returns a time in the shop's zone, or else in UTC, with the name of that zone.
-pub fn local(zone: Option<&ShopZone>, at: Instant) -> (DateTime<FixedOffset>, &str) {
+pub fn shop_local_time(zone: Option<&ShopZone>, at: Instant) -> (DateTime<FixedOffset>, &str) {
     let shifted = zone.and_then(|zone| {
         let offset = FixedOffset::east_opt(zone.offset_s)?;
         // The ends of the calendar have no local time.

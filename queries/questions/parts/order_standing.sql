@@ -1,5 +1,5 @@
 -- After an entry `its` with one operation's `scope`, `key` and `order_id`: `order_standing` says what a resume may do with that order.
--- It has no row if the operation has no order. The values of `standing` are those of `OrderStanding` in
+-- It has no row if the operation has no order. The values of `standing` are those of `OrderStatusCategory` in
 -- crates/payments/src/terms/rows.rs. The plan and the installed function both read this part, so they agree.
 -- if orders
 order_row AS MATERIALIZED (

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use chrono::FixedOffset;
 use clap::{Args, ValueEnum};
 
-use settlement::amount::Mark;
-use settlement::format::FORMATS;
-use settlement::options::{LongIds, Options, TextEncoding};
-use settlement::time::{DateOrder, offset};
+use settlement::amount::DecimalMark;
+use settlement::format::SETTLEMENT_REPORT_FORMATS;
+use settlement::options::{LongNumericIdPolicy, Options, TextEncoding};
+use settlement::time::{DateOrder, parse_zone_offset};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
@@ -16,8 +16,8 @@ use settlement::time::{DateOrder, offset};
      some charges could not be compared, or a report was rejected\n  3  the result is not known"
 )]
 pub struct ReconcileArgs {
-    /// The name of one of [`FORMATS`].
-    #[arg(long, visible_alias = "report-format", value_name = "FORMAT", help = forms(), required_unless_present = "withdraw")]
+    /// The name of one of [`SETTLEMENT_REPORT_FORMATS`].
+    #[arg(long, visible_alias = "report-format", value_name = "FORMAT", help = report_formats_help(), required_unless_present = "withdraw")]
     pub provider: Option<String>,
     /// The provider's name in your database [default: the one that belongs to the report format]
     #[arg(long, visible_alias = "provider-name", value_name = "NAME")]
@@ -30,15 +30,15 @@ pub struct ReconcileArgs {
     pub json: bool,
     /// The decimal mark, for a file whose amounts do not show it
     #[arg(long, value_name = "MARK")]
-    decimal: Option<MarkArg>,
+    decimal: Option<DecimalMarkArg>,
     /// The order of day, month and year, for a file whose dates do not show it
     #[arg(long, value_name = "ORDER")]
-    dates: Option<OrderArg>,
+    dates: Option<DateOrderArg>,
     /// The zone of times that name none or an unknown one, such as +08:00 [default: UTC]
-    #[arg(long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = zone)]
+    #[arg(long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = parse_utc_offset)]
     time_zone: Option<FixedOffset>,
     /// The encoding of a text file that is neither UTF-8 nor UTF-16, such as windows-1258
-    #[arg(long, value_name = "NAME", value_parser = encoding)]
+    #[arg(long, value_name = "NAME", value_parser = parse_text_encoding)]
     encoding: Option<TextEncoding>,
     /// Accept lines of this unknown type as neither payments, refunds nor chargebacks (repeatable)
     #[arg(long, value_name = "TYPE")]
@@ -63,7 +63,7 @@ pub struct ReconcileArgs {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum MarkArg {
+enum DecimalMarkArg {
     /// 1,234.50
     Point,
     /// 1.234,50
@@ -71,7 +71,7 @@ enum MarkArg {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum OrderArg {
+enum DateOrderArg {
     /// 17/11/26
     Dmy,
     /// 11/17/26
@@ -81,39 +81,43 @@ enum OrderArg {
 }
 
 impl ReconcileArgs {
-    /// Returns what the flags say about how the files are written.
-    pub fn options(&self) -> Options {
+    /// Returns the options for parsing settlement reports, as the command-line flags set them.
+    pub fn report_parsing_options(&self) -> Options {
         Options {
             decimal_mark: self.decimal.map(|mark| match mark {
-                MarkArg::Point => Mark::Point,
-                MarkArg::Comma => Mark::Comma,
+                DecimalMarkArg::Point => DecimalMark::Point,
+                DecimalMarkArg::Comma => DecimalMark::Comma,
             }),
             date_order: self.dates.map(|order| match order {
-                OrderArg::Dmy => DateOrder::DayMonthYear,
-                OrderArg::Mdy => DateOrder::MonthDayYear,
-                OrderArg::Ymd => DateOrder::YearMonthDay,
+                DateOrderArg::Dmy => DateOrder::DayMonthYear,
+                DateOrderArg::Mdy => DateOrder::MonthDayYear,
+                DateOrderArg::Ymd => DateOrder::YearMonthDay,
             }),
             zone: self.time_zone,
             encoding: self.encoding,
             other_types: self.other_type.clone(),
             long_ids: if self.trust_ids {
-                LongIds::Trusted
+                LongNumericIdPolicy::Trusted
             } else {
-                LongIds::Checked
+                LongNumericIdPolicy::Checked
             },
         }
     }
 }
 
-fn forms() -> String {
-    let names: Vec<&str> = FORMATS.iter().map(|format| format.name).collect();
+fn report_formats_help() -> String {
+    let names: Vec<&str> = SETTLEMENT_REPORT_FORMATS
+        .iter()
+        .map(|format| format.name)
+        .collect();
     format!("The format of the reports: {}", names.join(", "))
 }
 
-fn zone(text: &str) -> Result<FixedOffset, &'static str> {
-    offset(text).ok_or("expected an offset from UTC, such as +08:00 or -05:00")
+fn parse_utc_offset(text: &str) -> Result<FixedOffset, &'static str> {
+    parse_zone_offset(text).ok_or("expected an offset from UTC, such as +08:00 or -05:00")
 }
 
-fn encoding(label: &str) -> Result<TextEncoding, &'static str> {
-    TextEncoding::named(label).ok_or("expected an encoding such as windows-1252, gbk or shift_jis")
+fn parse_text_encoding(label: &str) -> Result<TextEncoding, &'static str> {
+    TextEncoding::from_label(label)
+        .ok_or("expected an encoding such as windows-1252, gbk or shift_jis")
 }

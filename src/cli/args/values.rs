@@ -2,19 +2,19 @@
 
 use payments::ids::{EvidenceId, LogId};
 use payments::time::{Instant, Seconds};
-use settlement::time::{BadTime, Dates};
+use settlement::time::{ReportDateParser, ReportTimeError};
 
 /// The start of a time range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Since {
+pub enum TimeRangeStart {
     At(Instant),
-    /// This long before the database's current time.
+    /// The range starts this long before the database's current time.
     Back(Seconds),
 }
 
-impl Since {
+impl TimeRangeStart {
     /// Returns the start of the range, given the database's current time.
-    pub fn from(self, now: Instant) -> Instant {
+    pub fn resolve_start_time(self, now: Instant) -> Instant {
         match self {
             Self::At(at) => at,
             Self::Back(length) => length.before(now),
@@ -22,7 +22,7 @@ impl Since {
     }
 }
 
-pub(super) fn intent(text: &str) -> Result<LogId, String> {
+pub(super) fn parse_audit_log_id(text: &str) -> Result<LogId, String> {
     let number = text.strip_prefix("au_").unwrap_or(text);
     number
         .parse()
@@ -30,7 +30,7 @@ pub(super) fn intent(text: &str) -> Result<LogId, String> {
         .map_err(|_| "expected the id of an audit log row, such as au_17".to_owned())
 }
 
-pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
+pub(super) fn parse_lookup_id(text: &str) -> Result<EvidenceId, String> {
     let number = text.strip_prefix("ev_").unwrap_or(text);
     number
         .parse()
@@ -39,22 +39,24 @@ pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
 }
 
 /// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.
-pub(in crate::cli) fn since(text: &str) -> Result<Since, String> {
-    let not_a_duration = match declared::parse_period(text) {
-        Ok(length) => return Ok(Since::Back(length)),
+pub(in crate::cli) fn since(text: &str) -> Result<TimeRangeStart, String> {
+    let not_a_duration = match declared::parse_duration_with_months(text) {
+        Ok(length) => return Ok(TimeRangeStart::Back(length)),
         Err(why) => why,
     };
-    Dates::default()
-        .instant(text, "")
-        .map(Since::At)
+    ReportDateParser::default()
+        .parse_timestamp(text, "")
+        .map(TimeRangeStart::At)
         .map_err(|why| match why {
-            BadTime::Ambiguous(_, one, other) => {
+            ReportTimeError::Ambiguous(_, one, other) => {
                 format!("the date may be {one} or {other}. Write it in that form")
             }
-            BadTime::Zone(zone) => {
+            ReportTimeError::Zone(zone) => {
                 format!("the time zone {zone:?} is not known. Write its offset, such as +08:00")
             }
-            BadTime::NoTime(_) | BadTime::Serial(_) | BadTime::OtherOrder(_) => format!(
+            ReportTimeError::NoTime(_)
+            | ReportTimeError::Serial(_)
+            | ReportTimeError::OtherOrder(_) => format!(
                 "expected a time such as 2026-07-01 or 2026-07-01T12:00:00Z. Otherwise it \
                  {not_a_duration}"
             ),
@@ -78,20 +80,20 @@ mod tests {
             "1 Jul 2026 12:00",
             "01.07.2026 12:00",
         ] {
-            assert_eq!(since(text), Ok(Since::At(noon)), "{text}");
+            assert_eq!(since(text), Ok(TimeRangeStart::At(noon)), "{text}");
         }
         assert_eq!(
             since("2026-07-01"),
-            Ok(Since::At(Seconds(12 * 3_600).before(noon)))
+            Ok(TimeRangeStart::At(Seconds(12 * 3_600).before(noon)))
         );
         assert!(
             since("01/07/2026")
                 .unwrap_err()
                 .contains("2026-07-01 or 2026-01-07")
         );
-        assert_eq!(since("1M"), Ok(Since::Back(Seconds(2_630_016))));
+        assert_eq!(since("1M"), Ok(TimeRangeStart::Back(Seconds(2_630_016))));
         assert_eq!(
-            since("2h").map(|since| since.from(noon).to_rfc3339()),
+            since("2h").map(|since| since.resolve_start_time(noon).to_rfc3339()),
             Ok("2026-07-01T10:00:00+00:00".to_owned())
         );
         for wrong in ["", "yesterday", "2026-13-01", "-2h", "2"] {
@@ -102,9 +104,9 @@ mod tests {
     #[test]
     fn an_intent_is_named_as_it_is_shown() {
         assert_eq!(
-            (intent("au_17"), intent("17")),
+            (parse_audit_log_id("au_17"), parse_audit_log_id("17")),
             (Ok(LogId(17)), Ok(LogId(17)))
         );
-        assert!(intent("ap_17").is_err() && intent("").is_err());
+        assert!(parse_audit_log_id("ap_17").is_err() && parse_audit_log_id("").is_err());
     }
 }

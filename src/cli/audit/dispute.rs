@@ -3,50 +3,53 @@
 //! Like every step of an approver, it is checked here and again by a database function. That
 //! function also knows which database user stored the look-up.
 
-use super::Log;
-use super::args::DisputeArgs;
+use super::DatabaseAuditLog;
+use super::args::DisputeLookupArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
-use console::world::Acting;
+use console::world::WriteMode;
 use guard::approval;
 use guard::log::Outcome;
 use payments::ids::RecordId;
 use payments::policy::Context;
 
-/// Marks the look-up as disputed, or returns why it cannot.
+/// Marks a stored provider look-up as disputed, or returns why that is not possible.
 pub(super) async fn run(
-    args: &DisputeArgs,
-    log: &Log,
+    args: &DisputeLookupArgs,
+    log: &DatabaseAuditLog,
     settings: &Settings,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    if settings.environment.is_none() || settings.acting == Acting::Off {
+    if settings.environment.is_none() || settings.acting == WriteMode::Off {
         let why = "Nothing was changed. This command needs --act and an environment that is named \
              in the configuration.";
-        return Err(Failure::finding(why));
+        return Err(Failure::problem_or_refusal(why));
     }
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
     let read = log
         .store
-        .record_facts(&id)
+        .load_record_with_history(&id)
         .await
-        .map_err(Failure::no_answer)?;
-    let record_facts = read.ok_or_else(|| Failure::finding(format!("There is no record {id}.")))?;
+        .map_err(Failure::result_undetermined)?;
+    let record_facts =
+        read.ok_or_else(|| Failure::problem_or_refusal(format!("There is no record {id}.")))?;
     let context = Context {
         role: log.facts.role.clone(),
-        ..settings.context()
+        ..settings.safety_check_context()
     };
-    let consent = approval::dispute(
+    let consent = approval::dispute_look_up(
         args.look_up,
         &record_facts,
         &args.reason,
         &args.ticket,
         &context,
     )
-    .map_err(|refused| Failure::finding(format!("{} {}", refused.why, refused.way_out)))?;
-    match log.store.consent(consent).await {
+    .map_err(|refused| {
+        Failure::problem_or_refusal(format!("{} {}", refused.why, refused.way_out))
+    })?;
+    match log.store.submit_approval_action(consent).await {
         Outcome::Done { detail, .. } => {
-            out.line(&format!(
+            out.print_line(&format!(
                 "Done: {}",
                 detail
                     .as_deref()
@@ -54,7 +57,9 @@ pub(super) async fn run(
             ));
             Ok(ExitCode::Ok)
         }
-        Outcome::Refused { why } | Outcome::Conflict { why } => Err(Failure::finding(why)),
-        Outcome::Unknown { why, .. } => Err(Failure::no_answer(why)),
+        Outcome::Refused { why } | Outcome::Conflict { why } => {
+            Err(Failure::problem_or_refusal(why))
+        }
+        Outcome::Unknown { why, .. } => Err(Failure::result_undetermined(why)),
     }
 }

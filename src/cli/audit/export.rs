@@ -5,72 +5,79 @@
 
 use serde_json::{Value, json};
 
-use super::args::{ExportArgs, Format};
-use super::markdown::Sheet;
-use super::{Go, Log, stamp};
-use crate::cli::out::{CommandResult, ExitCode, Failure, Hearing, Out};
-use guard::chain::{ChainRow, Walk, Walked};
-use guard::server::ServerFacts;
+use super::args::{AuditExportFormat, ExportArgs};
+use super::markdown::MarkdownAuditWriter;
+use super::{DatabaseAuditLog, PagingControl, format_timestamp};
+use crate::cli::out::{CommandResult, ExitCode, Failure, Out, StdoutState};
+use guard::chain::{AuditChainRow, HashChainVerification, HashChainVerifier};
+use guard::server::DatabaseServerInfo;
 use payments::time::Instant;
 
 /// The footer of an export, which shows a reader that the file is complete.
-pub(super) struct End<'e> {
+pub(super) struct ExportFooter<'e> {
     /// The number of rows that were printed.
     pub(super) printed: u64,
-    /// The database's time when the last page was read.
+    /// The database's time when the last page of the audit log was read.
     pub(super) at: Option<Instant>,
-    /// The result of the check, or why the log could not be read to its end.
-    pub(super) walked: Result<&'e Walked, &'e str>,
+    /// The result of the hash chain check, or why the audit log could not be read to its end.
+    pub(super) walked: Result<&'e HashChainVerification, &'e str>,
 }
 
-/// Reads the log, prints the rows that match the filters, and ends with the result of the check.
-pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> CommandResult {
-    let mut walk = Walk::new(None);
+/// Reads the audit log, prints the rows that match the filters, and ends with the result of the hash chain check.
+pub(super) async fn run(
+    args: &ExportArgs,
+    log: &DatabaseAuditLog,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let mut walk = HashChainVerifier::new(None);
     let mut paper = None;
     let (mut printed, mut read_at) = (0_u64, None);
-    let walking = log.pages(|page| {
+    let walking = log.for_each_page(|page| {
         let (paper, wanted) = paper.get_or_insert_with(|| {
             let wanted = ExportFilters::from_args(args, page.at);
-            (Paper::begin(args, log, &wanted, page.at, out), wanted)
+            (
+                AuditExportWriter::begin_export(args, log, &wanted, page.at, out),
+                wanted,
+            )
         });
         read_at = Some(page.at);
         for row in &page.rows {
-            walk.step(row);
-            printed = printed.saturating_add(paper.row(row, wanted, out));
-            if out.hearing() != Hearing::Listens {
-                return Go::Home;
+            walk.verify_next_row(row);
+            printed = printed.saturating_add(paper.write_row(row, wanted, out));
+            if out.stdout_state() != StdoutState::Listens {
+                return PagingControl::Home;
             }
         }
-        Go::On
+        PagingControl::On
     });
     let result = walking.await.map_err(|error| error.to_string());
     // Nothing has been printed yet, so only the error is reported.
     let Some((paper, wanted)) = paper else {
         return result
             .map(|()| ExitCode::NotKnown)
-            .map_err(Failure::no_answer);
+            .map_err(Failure::result_undetermined);
     };
-    if out.hearing() != Hearing::Listens {
+    if out.stdout_state() != StdoutState::Listens {
         return Ok(ExitCode::Ok);
     }
-    let walked = log.finish(walk);
-    let end = End {
+    let walked = log.finish_hash_chain_check(walk);
+    let end = ExportFooter {
         printed,
         at: read_at,
         walked: result.as_ref().map(|()| &walked).map_err(String::as_str),
     };
-    paper.end(&end, &wanted, out);
-    result.map_err(Failure::no_answer)?;
+    paper.write_footer(&end, &wanted, out);
+    result.map_err(Failure::result_undetermined)?;
     match &walked.broken {
         None => Ok(ExitCode::Ok),
-        Some(broken) => Err(Failure::finding(format!(
+        Some(broken) => Err(Failure::problem_or_refusal(format!(
             "BROKEN at {}: {broken}. For details, run unstuck audit verify.",
             broken.id
         ))),
     }
 }
 
-/// The filters of an export.
+/// The filters that select which audit log rows are exported.
 pub(super) struct ExportFilters<'a> {
     args: &'a ExportArgs,
     pub(super) since: Option<Instant>,
@@ -80,13 +87,13 @@ impl<'a> ExportFilters<'a> {
     fn from_args(args: &'a ExportArgs, now: Instant) -> Self {
         Self {
             args,
-            since: args.since.map(|since| since.from(now)),
+            since: args.since.map(|since| since.resolve_start_time(now)),
         }
     }
 
     /// Whether a row matches the filters. A row with an unreadable time always passes the time
     /// filter.
-    pub(super) fn has(&self, row: &ChainRow) -> bool {
+    pub(super) fn matches_row(&self, row: &AuditChainRow) -> bool {
         let same =
             |asked: &Option<String>, found: &Option<String>| asked.is_none() || asked == found;
         let late = self.since.zip(row.at).is_none_or(|(since, at)| at >= since);
@@ -101,7 +108,8 @@ impl<'a> ExportFilters<'a> {
             value.as_ref().map(|value| format!("{name} {value}"))
         };
         [
-            self.since.map(|since| format!("since {}", stamp(since))),
+            self.since
+                .map(|since| format!("since {}", format_timestamp(since))),
             named("ticket", &self.args.ticket),
             named("scope", &self.args.scope),
             named("key", &self.args.key),
@@ -113,51 +121,58 @@ impl<'a> ExportFilters<'a> {
 }
 
 /// The writer for each output format.
-enum Paper {
+enum AuditExportWriter {
     Ndjson,
-    Markdown(Sheet),
+    Markdown(MarkdownAuditWriter),
 }
 
-impl Paper {
-    fn begin(
+impl AuditExportWriter {
+    fn begin_export(
         args: &ExportArgs,
-        log: &Log,
+        log: &DatabaseAuditLog,
         wanted: &ExportFilters<'_>,
         at: Instant,
         out: &mut Out<'_>,
     ) -> Self {
         match args.format {
-            Format::Ndjson => {
-                out.json(&header(args, &log.facts, wanted, at));
+            AuditExportFormat::Ndjson => {
+                out.print_json(&header_json(args, &log.facts, wanted, at));
                 Self::Ndjson
             }
-            Format::Markdown => Self::Markdown(Sheet::begin(log, wanted, at, out)),
+            AuditExportFormat::Markdown => {
+                Self::Markdown(MarkdownAuditWriter::begin_export(log, wanted, at, out))
+            }
         }
     }
 
-    /// Handles one row, and returns how many log rows were printed.
-    fn row(&mut self, row: &ChainRow, wanted: &ExportFilters<'_>, out: &mut Out<'_>) -> u64 {
+    /// Passes one audit log row to the export, and returns how many log rows were printed as a result.
+    fn write_row(
+        &mut self,
+        row: &AuditChainRow,
+        wanted: &ExportFilters<'_>,
+        out: &mut Out<'_>,
+    ) -> u64 {
         match self {
-            Self::Ndjson if wanted.has(row) => {
-                out.json(&whole(row));
+            Self::Ndjson if wanted.matches_row(row) => {
+                out.print_json(&audit_log_row_json(row));
                 1
             }
             Self::Ndjson => 0,
-            Self::Markdown(sheet) => sheet.row(row, wanted, out),
+            Self::Markdown(sheet) => sheet.write_row(row, wanted, out),
         }
     }
 
-    fn end(self, end: &End<'_>, wanted: &ExportFilters<'_>, out: &mut Out<'_>) {
+    fn write_footer(self, end: &ExportFooter<'_>, wanted: &ExportFilters<'_>, out: &mut Out<'_>) {
         match self {
-            Self::Ndjson => out.json(&footer(end)),
-            Self::Markdown(sheet) => sheet.end(end, wanted, out),
+            Self::Ndjson => out.print_json(&footer_json(end)),
+            Self::Markdown(sheet) => sheet.write_footer(end, wanted, out),
         }
     }
 }
 
-fn header(
+fn header_json(
     args: &ExportArgs,
-    facts: &ServerFacts,
+    facts: &DatabaseServerInfo,
     wanted: &ExportFilters<'_>,
     at: Instant,
 ) -> Value {
@@ -176,8 +191,8 @@ fn header(
     })
 }
 
-/// Returns every field of a row. Absent fields are null.
-fn whole(row: &ChainRow) -> Value {
+/// Returns every field of an audit log row as JSON. Absent fields are null.
+fn audit_log_row_json(row: &AuditChainRow) -> Value {
     // Valid JSON is embedded as JSON, and anything else as a string.
     let data = row
         .data
@@ -186,7 +201,7 @@ fn whole(row: &ChainRow) -> Value {
     json!({
         "line": "row",
         "id": row.id,
-        "at": row.at_text(),
+        "at": row.hashed_timestamp(),
         "entry": row.entry,
         "action": row.action,
         "scope": row.scope,
@@ -208,7 +223,7 @@ fn whole(row: &ChainRow) -> Value {
     })
 }
 
-fn footer(end: &End<'_>) -> Value {
+fn footer_json(end: &ExportFooter<'_>) -> Value {
     let walked = end.walked.ok();
     let broken = walked.and_then(|walked| walked.broken.as_ref());
     json!({
@@ -219,7 +234,7 @@ fn footer(end: &End<'_>) -> Value {
         "rows": end.printed,
         "rows_in_log": walked.map(|walked| walked.rows),
         "head": walked.map(|walked| &walked.head),
-        "intact": walked.map(Walked::is_intact),
+        "intact": walked.map(HashChainVerification::is_intact),
         "broken_at": broken.map(|broken| broken.id),
         "broken": broken.map(ToString::to_string),
         "open": walked.map(|walked| walked.open.iter().map(|open| open.id).collect::<Vec<_>>()),

@@ -5,23 +5,23 @@
 
 use std::collections::BTreeMap;
 
-use super::export::{End, ExportFilters};
-use super::{Log, stamp};
+use super::export::{ExportFilters, ExportFooter};
+use super::{DatabaseAuditLog, format_timestamp};
 use crate::cli::out::Out;
-use guard::chain::{ChainRow, Walked};
+use guard::chain::{AuditChainRow, HashChainVerification};
 use payments::ids::LogId;
-use payments::text::markdown::plain;
+use payments::text::markdown::escape_markdown;
 use payments::time::{self, Instant};
 
-/// A Markdown export in progress.
-pub(super) struct Sheet {
-    open: BTreeMap<LogId, ChainRow>,
+/// Writes an audit log export as a Markdown table.
+pub(super) struct MarkdownAuditWriter {
+    open: BTreeMap<LogId, AuditChainRow>,
 }
 
-impl Sheet {
+impl MarkdownAuditWriter {
     /// Prints the title and the table's header.
-    pub(super) fn begin(
-        log: &Log,
+    pub(super) fn begin_export(
+        log: &DatabaseAuditLog,
         wanted: &ExportFilters<'_>,
         at: Instant,
         out: &mut Out<'_>,
@@ -37,27 +37,30 @@ impl Sheet {
         } else {
             filters.join(", ")
         };
-        out.line(&format!("# Audit log of {}", plain(name)));
-        out.line("");
-        out.line(&format!("- Source: {}", plain(&log.place())));
-        out.line(&format!("- Filters: {}", plain(&shows)));
-        out.line(&format!(
+        out.print_line(&format!("# Audit log of {}", escape_markdown(name)));
+        out.print_line("");
+        out.print_line(&format!(
+            "- Source: {}",
+            escape_markdown(&log.describe_location())
+        ));
+        out.print_line(&format!("- Filters: {}", escape_markdown(&shows)));
+        out.print_line(&format!(
             "- Read at: {} (database time), with unstuck {}",
-            stamp(at),
+            format_timestamp(at),
             env!("CARGO_PKG_VERSION")
         ));
-        out.line("");
-        out.line("| UTC | operator | action | record | result | reason | ticket | log |");
-        out.line("|---|---|---|---|---|---|---|---|");
+        out.print_line("");
+        out.print_line("| UTC | operator | action | record | result | reason | ticket | log |");
+        out.print_line("|---|---|---|---|---|---|---|---|");
         Self {
             open: BTreeMap::new(),
         }
     }
 
-    /// Handles one row, and returns how many log rows were printed.
-    pub(super) fn row(
+    /// Passes one audit log row to the Markdown table, and returns how many log rows were printed as a result.
+    pub(super) fn write_row(
         &mut self,
-        row: &ChainRow,
+        row: &AuditChainRow,
         wanted: &ExportFilters<'_>,
         out: &mut Out<'_>,
     ) -> u64 {
@@ -66,23 +69,36 @@ impl Sheet {
             return 0;
         }
         let intent = row.intent.and_then(|intent| self.open.remove(&intent));
-        if !wanted.has(row) && !intent.as_ref().is_some_and(|intent| wanted.has(intent)) {
+        if !wanted.matches_row(row)
+            && !intent
+                .as_ref()
+                .is_some_and(|intent| wanted.matches_row(intent))
+        {
             return 0;
         }
-        line(row, intent.as_ref(), &result(row), out);
+        print_table_row(row, intent.as_ref(), &format_action_result_cell(row), out);
         if intent.is_some() { 2 } else { 1 }
     }
 
-    /// Prints the intents without an outcome, and the result of the hash chain check.
-    pub(super) fn end(self, end: &End<'_>, wanted: &ExportFilters<'_>, out: &mut Out<'_>) {
+    /// Prints the actions that were logged as started and have no outcome, and the result of the hash chain check.
+    pub(super) fn write_footer(
+        self,
+        end: &ExportFooter<'_>,
+        wanted: &ExportFilters<'_>,
+        out: &mut Out<'_>,
+    ) {
         let mut printed = end.printed;
-        for intent in self.open.values().filter(|intent| wanted.has(intent)) {
+        for intent in self
+            .open
+            .values()
+            .filter(|intent| wanted.matches_row(intent))
+        {
             let age = intent
                 .at
                 .zip(end.at)
                 .map(|(then, now)| time::format_duration(time::age(then, now)));
             let age = age.map_or_else(String::new, |age| format!(" (for {age})"));
-            line(
+            print_table_row(
                 intent,
                 None,
                 &format!("**UNKNOWN**{age}: run unstuck audit read-back"),
@@ -90,43 +106,54 @@ impl Sheet {
             );
             printed = printed.saturating_add(1);
         }
-        out.line("");
+        out.print_line("");
         match end.walked {
-            Err(why) => out.line(&format!("- **Not complete**: {}", plain(why))),
+            Err(why) => out.print_line(&format!("- **Not complete**: {}", escape_markdown(why))),
             Ok(walked) => {
-                out.line(&format!("- Rows: {printed} of {} in the log", walked.rows));
-                out.line(&chain(walked));
-                out.line(&format!("- Latest hash: `{}`", plain(&walked.head)));
+                out.print_line(&format!("- Rows: {printed} of {} in the log", walked.rows));
+                out.print_line(&hash_chain_status_line(walked));
+                out.print_line(&format!(
+                    "- Latest hash: `{}`",
+                    escape_markdown(&walked.head)
+                ));
             }
         }
     }
 }
 
-fn chain(walked: &Walked) -> String {
+fn hash_chain_status_line(walked: &HashChainVerification) -> String {
     match (&walked.broken, walked.last) {
         (Some(broken), _) => {
             format!(
                 "- Hash chain: **BROKEN at {}**: {}",
-                plain(&broken.id.to_string()),
-                plain(&broken.to_string())
+                escape_markdown(&broken.id.to_string()),
+                escape_markdown(&broken.to_string())
             )
         }
         (None, Some(last)) => format!(
             "- Hash chain: intact, {} to {}",
-            plain("au_1"),
-            plain(&last.to_string())
+            escape_markdown("au_1"),
+            escape_markdown(&last.to_string())
         ),
         (None, None) => "- Hash chain: the log is empty".to_owned(),
     }
 }
 
 /// Prints one line of the table.
-fn line(row: &ChainRow, intent: Option<&ChainRow>, result: &str, out: &mut Out<'_>) {
+fn print_table_row(
+    row: &AuditChainRow,
+    intent: Option<&AuditChainRow>,
+    result: &str,
+    out: &mut Out<'_>,
+) {
     let asked = intent.unwrap_or(row);
-    let when = row.at.map_or_else(|| "not known".to_owned(), stamp);
-    let record = asked
-        .target()
-        .map_or_else(|| "–".to_owned(), |target| plain(&target.to_string()));
+    let when = row
+        .at
+        .map_or_else(|| "not known".to_owned(), format_timestamp);
+    let record = asked.target_record_id().map_or_else(
+        || "–".to_owned(),
+        |target| escape_markdown(&target.to_string()),
+    );
     let what = asked
         .action
         .as_deref()
@@ -138,20 +165,21 @@ fn line(row: &ChainRow, intent: Option<&ChainRow>, result: &str, out: &mut Out<'
     };
     let cells = [
         when,
-        who(row, intent),
-        plain(&what),
+        describe_operator(row, intent),
+        escape_markdown(&what),
         record,
         result.to_owned(),
-        maybe(asked.reason.as_deref()),
-        maybe(asked.ticket.as_deref()),
-        plain(&log),
+        escaped_text_or_dash(asked.reason.as_deref()),
+        escaped_text_or_dash(asked.ticket.as_deref()),
+        escape_markdown(&log),
     ];
-    out.line(&format!("| {} |", cells.join(" | ")));
+    out.print_line(&format!("| {} |", cells.join(" | ")));
 }
 
-/// Names the operator and database user, and also the intent's author if somebody else closed it.
-fn who(row: &ChainRow, intent: Option<&ChainRow>) -> String {
-    let person = |row: &ChainRow| {
+/// Names the operator and database user of an audit log row, and also who started the action if somebody else closed
+/// it.
+fn describe_operator(row: &AuditChainRow, intent: Option<&AuditChainRow>) -> String {
+    let person = |row: &AuditChainRow| {
         row.operator
             .clone()
             .unwrap_or_else(|| "not known".to_owned())
@@ -170,21 +198,21 @@ fn who(row: &ChainRow, intent: Option<&ChainRow>) -> String {
     } else {
         format!("{person} (database user {login})")
     };
-    plain(&format!("{named}{whose}"))
+    escape_markdown(&format!("{named}{whose}"))
 }
 
-fn result(row: &ChainRow) -> String {
+fn format_action_result_cell(row: &AuditChainRow) -> String {
     let word = row
         .result
         .as_deref()
-        .map_or_else(|| "not known".to_owned(), plain);
+        .map_or_else(|| "not known".to_owned(), escape_markdown);
     match row.detail.as_deref().filter(|detail| !detail.is_empty()) {
-        Some(detail) => format!("{word}: {}", plain(detail)),
+        Some(detail) => format!("{word}: {}", escape_markdown(detail)),
         None => word,
     }
 }
 
-fn maybe(text: Option<&str>) -> String {
+fn escaped_text_or_dash(text: Option<&str>) -> String {
     text.filter(|text| !text.is_empty())
-        .map_or_else(|| "–".to_owned(), plain)
+        .map_or_else(|| "–".to_owned(), escape_markdown)
 }

@@ -6,27 +6,34 @@
 
 use std::collections::BTreeSet;
 
-use super::args::ReadBackArgs;
-use super::{Log, unfinished};
+use super::args::ResolveUnfinishedActionsArgs;
+use super::{DatabaseAuditLog, describe_unfinished_action};
 use crate::cli::out::{CommandResult, ExitCode, Out};
 use payments::ids::LogId;
 use payments::time::{self, Seconds};
 
-/// A more recent intent may belong to a running console, so it is skipped unless it is named.
-const AT_WORK: Seconds = Seconds(60);
+/// An unfinished action that is younger than this may belong to a running console, so it is skipped unless its id is
+/// given.
+const MIN_ABANDONED_ACTION_AGE: Seconds = Seconds(60);
 
-/// Resolves the open intents.
-pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> CommandResult {
-    let (walked, at) = log.walk(None, out).await?;
+/// Resolves the actions that were logged as started and have no logged outcome.
+pub(super) async fn run(
+    args: &ResolveUnfinishedActionsArgs,
+    log: &DatabaseAuditLog,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let (walked, at) = log.verify_hash_chain(None, out).await?;
     let mut named: BTreeSet<LogId> = args.intents.iter().copied().collect();
     let all = named.is_empty();
     let mut code = ExitCode::Ok;
     let mut asked = false;
     for one in walked.open {
-        let message = unfinished(&one, at);
-        let young = one.at.is_none_or(|began| time::age(began, at) < AT_WORK);
+        let message = describe_unfinished_action(&one, at);
+        let young = one
+            .at
+            .is_none_or(|began| time::age(began, at) < MIN_ABANDONED_ACTION_AGE);
         if all && young {
-            out.line(&format!(
+            out.print_line(&format!(
                 "Skipped: {message}. The console that started this action may still be working \
                  on it. To resolve it anyway, pass its id."
             ));
@@ -36,13 +43,13 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
             continue;
         }
         asked = true;
-        let why = match log.store.read_back(one.id).await {
+        let why = match log.store.resolve_unknown_outcome(one.id).await {
             Ok(Some(entry)) => {
                 let detail = entry
                     .detail
                     .map(|detail| format!(" ({detail})"))
                     .unwrap_or_default();
-                out.line(&format!(
+                out.print_line(&format!(
                     "{message}: {}{detail}",
                     entry.result.as_deref().unwrap_or("not known")
                 ));
@@ -51,17 +58,17 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
             Ok(None) => "the audit log has no outcome for this action".to_owned(),
             Err(why) => why.to_string(),
         };
-        out.error(&format!("NOT KNOWN: {message}: {why}"));
+        out.print_error(&format!("NOT KNOWN: {message}: {why}"));
         code = ExitCode::NotKnown;
     }
     for missing in named {
-        out.error(&format!(
+        out.print_error(&format!(
             "{missing} is not an unfinished action. To list those, run unstuck audit verify."
         ));
         code = ExitCode::Finding;
     }
     if !asked && code == ExitCode::Ok {
-        out.line("There are no unfinished actions to resolve.");
+        out.print_line("There are no unfinished actions to resolve.");
     }
     Ok(code)
 }

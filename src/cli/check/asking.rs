@@ -8,64 +8,68 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
-use super::Verdict;
+use super::DatabaseCheckResult;
 use crate::cli::args::CheckArgs;
 use crate::cli::out::Out;
 use crate::cli::several;
 use crate::shell::open::Console;
 use config::settings::{Settings, SettingsError};
 use engine::clock;
-use engine::observer::{Depth, Stage};
+use engine::observer::{SnapshotDepth, SnapshotStage};
 use monitor::alarm::Level;
 use payments::text::safe_text;
 
 /// The time that a slow database gets while the exit code depends on it. Monitoring gives up after 10 s.
-const DECISIVE_TIMEOUT: Duration = Duration::from_secs(8);
+const SLOW_DATABASE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// While a database is slow, the results of the others are assessed this often.
-const ASSESS_EVERY: Duration = Duration::from_millis(500);
+const REASSESSMENT_INTERVAL: Duration = Duration::from_millis(500);
 
-const TOO_SLOW: &str = "the database did not respond in time. Allow more time with --wait SECONDS";
+const DATABASE_TIMEOUT_MESSAGE: &str =
+    "the database did not respond in time. Allow more time with --wait SECONDS";
 
-struct Database<'s> {
+struct CheckedDatabase<'s> {
     settings: &'s Settings,
     console: Result<Console, SettingsError>,
 }
 
-/// Returns a verdict for each database. Without `--wait`, no database times out before another has finished.
-pub async fn verdicts(
+/// Returns the check result of each database. Without `--wait`, no database times out before another has finished.
+pub async fn check_all_databases(
     all: &[Settings],
     consoles: Vec<Result<Console, SettingsError>>,
     args: &CheckArgs,
     out: &mut Out<'_>,
-) -> Vec<Verdict> {
-    let database = |(settings, console)| Database { settings, console };
-    let all: Vec<Database<'_>> = all.iter().zip(consoles).map(database).collect();
+) -> Vec<DatabaseCheckResult> {
+    let database = |(settings, console)| CheckedDatabase { settings, console };
+    let all: Vec<CheckedDatabase<'_>> = all.iter().zip(consoles).map(database).collect();
     let depth = if args.audit {
-        Depth::Audited
+        SnapshotDepth::Audited
     } else {
-        Depth::Complete
+        SnapshotDepth::Complete
     };
-    let mut running: FuturesUnordered<_> = all.iter().map(|one| one.try_observe(depth)).collect();
+    let mut running: FuturesUnordered<_> =
+        all.iter().map(|one| one.try_take_snapshot(depth)).collect();
     let waited = clock::stopwatch();
     let mut fastest = None;
     let mut printed = BTreeSet::new();
     while !running.is_empty() {
-        if let Some(ended) = clock::within(ASSESS_EVERY, running.next()).await {
+        if let Some(ended) = clock::with_timeout(REASSESSMENT_INTERVAL, running.next()).await {
             fastest = fastest.or(ended.flatten().map(|()| waited()));
             continue;
         }
         // Until live reconciliation has ended, a database's alarm may be about abandoned payments.
-        let reconciled = all.iter().filter(|one| one.is_reconciled());
-        let so_far: Vec<Verdict> = reconciled.filter_map(Database::verdict).collect();
+        let reconciled = all.iter().filter(|one| one.has_finished_reconciliation());
+        let so_far: Vec<DatabaseCheckResult> = reconciled
+            .filter_map(CheckedDatabase::latest_check_result)
+            .collect();
         // CRITICAL is the worst level, so the slow database cannot change the exit code any more.
         let is_decided = so_far
             .iter()
             .any(|one| one.status().level() == Level::Critical);
         let usual_timeout = |fastest| match (is_decided, args.audit) {
             (_, true) => None,
-            (true, _) => Some(several::patience(fastest)),
-            (false, _) => Some(several::patience(fastest).max(DECISIVE_TIMEOUT)),
+            (true, _) => Some(several::slow_database_timeout(fastest)),
+            (false, _) => Some(several::slow_database_timeout(fastest).max(SLOW_DATABASE_TIMEOUT)),
         };
         let timeout = args
             .wait
@@ -81,14 +85,15 @@ pub async fn verdicts(
     }
     all.iter()
         .map(|one| {
-            one.verdict()
-                .unwrap_or_else(|| Verdict::not_known(one.name(), TOO_SLOW))
+            one.latest_check_result().unwrap_or_else(|| {
+                DatabaseCheckResult::not_known(one.environment_name(), DATABASE_TIMEOUT_MESSAGE)
+            })
         })
         .collect()
 }
 
 fn print_new_alarms(
-    so_far: &[Verdict],
+    so_far: &[DatabaseCheckResult],
     printed: &mut BTreeSet<(String, Level)>,
     out: &mut Out<'_>,
 ) {
@@ -98,35 +103,45 @@ fn print_new_alarms(
         if matches!(level, Level::Caution | Level::Critical)
             && printed.insert((name.to_owned(), level))
         {
-            out.error(&safe_text(&format!("So far: {name} {}", one.line)));
+            out.print_error(&safe_text(&format!("So far: {name} {}", one.line)));
         }
     }
 }
 
-impl Database<'_> {
-    /// Returns `None` if no snapshot could be taken. `verdict` then reports the reason.
-    async fn try_observe(&self, depth: Depth) -> Option<()> {
+impl CheckedDatabase<'_> {
+    /// Tries to take a snapshot of the database, and returns `None` if that fails. The database's check result then
+    /// reports the reason.
+    async fn try_take_snapshot(&self, depth: SnapshotDepth) -> Option<()> {
         let console = self.console.as_ref().ok()?;
-        console.observer.observe(depth).await.ok().map(drop)
+        console.observer.take_snapshot(depth).await.ok().map(drop)
     }
 
-    fn is_reconciled(&self) -> bool {
+    fn has_finished_reconciliation(&self) -> bool {
         let console = self.console.as_ref();
-        console.is_ok_and(|console| console.observer.stage() == Some(Stage::Reconciled))
+        console.is_ok_and(|console| {
+            console.observer.snapshot_stage() == Some(SnapshotStage::Reconciled)
+        })
     }
 
     /// Assesses the newest data, since live reconciliation may have continued for a slower database.
-    fn verdict(&self) -> Option<Verdict> {
+    fn latest_check_result(&self) -> Option<DatabaseCheckResult> {
         match &self.console {
             Ok(console) => {
                 let snapshot = console.observer.snapshot_so_far()?.map(Arc::new);
-                Some(Verdict::new(self.name(), snapshot, &console.setup))
+                Some(DatabaseCheckResult::new(
+                    self.environment_name(),
+                    snapshot,
+                    &console.setup,
+                ))
             }
-            Err(error) => Some(Verdict::not_known(self.name(), &error.to_string())),
+            Err(error) => Some(DatabaseCheckResult::not_known(
+                self.environment_name(),
+                &error.to_string(),
+            )),
         }
     }
 
-    fn name(&self) -> Option<String> {
+    fn environment_name(&self) -> Option<String> {
         let environment = self.settings.environment.as_ref();
         environment.map(|environment| environment.name.clone())
     }

@@ -3,17 +3,21 @@
 
 use serde_json::{Value, json};
 
-use super::sums;
+use super::currency_totals_json;
 use monitor::snapshot::Snapshot;
-use payments::live::{Finding, SetAside, Status, Summary};
+use payments::live::{
+    Finding, LiveReconciliationStatus, LiveReconciliationSummary, NoRiskPaymentCounts,
+};
 use payments::time::{self, Instant};
 
-/// The most findings that one JSON object lists for a provider.
-pub const MOST_FINDINGS: usize = 200;
+/// The maximum number of reconciliation findings that one JSON object lists for a provider.
+pub const MAX_FINDINGS_IN_JSON: usize = 200;
 
-pub(super) const NO_PROVIDER: &str = "No provider is configured, so no charges were compared";
+pub(super) const NO_PROVIDER_MESSAGE: &str =
+    "No provider is configured, so no charges were compared";
 
-/// These metrics follow the others, each without `unstuck_` before its name.
+/// The names, without the `unstuck_` prefix, and help texts of the metrics about live reconciliation and open payments.
+/// They are printed after the other metrics.
 pub(super) const METRICS: [(&str, &str); 5] = [
     (
         "open_not_at_risk",
@@ -40,44 +44,58 @@ pub(super) const METRICS: [(&str, &str); 5] = [
     ),
 ];
 
-/// Sentences without their full stops.
-pub(super) fn sentences(snapshot: &Snapshot) -> impl Iterator<Item = String> {
+/// Returns sentences, without their full stops, about each provider's live reconciliation and about the open payments
+/// that put no money at risk.
+pub(super) fn reconciliation_sentences(snapshot: &Snapshot) -> impl Iterator<Item = String> {
     let compared = snapshot.live.iter();
-    let compared = compared.filter_map(|summary| summary.sentence(snapshot.db_now));
-    compared.chain(snapshot.set_aside.as_ref().and_then(SetAside::sentence))
+    let compared = compared.filter_map(|summary| summary.summary_sentence(snapshot.db_now));
+    compared.chain(
+        snapshot
+            .set_aside
+            .as_ref()
+            .and_then(NoRiskPaymentCounts::summary_sentence),
+    )
 }
 
-/// Describes the comparisons that were cut short, unless the worst alarm does. That alarm may be
-/// about payments which a complete comparison would show as abandoned.
-pub(super) fn unfinished(snapshot: &Snapshot, worst: &str) -> Vec<String> {
+/// Describes the live reconciliations that were cut short, unless the worst alarm already does. That alarm may be about
+/// payments which a complete reconciliation would show as abandoned.
+pub(super) fn describe_partial_reconciliations(snapshot: &Snapshot, worst: &str) -> Vec<String> {
     let all = snapshot
         .live
         .iter()
-        .filter_map(|one| one.progress(snapshot.db_now));
+        .filter_map(|one| one.describe_unfinished_progress(snapshot.db_now));
     all.filter(|progress| !worst.contains(progress))
         .map(|progress| format!("The {progress}"))
         .collect()
 }
 
-pub(super) fn set_aside_json(open: &SetAside) -> Value {
+pub(super) fn no_risk_payment_counts_json(open: &NoRiskPaymentCounts) -> Value {
     json!({
         "abandoned": open.abandoned,
-        "abandoned_money": sums(&open.abandoned_money),
+        "abandoned_money": currency_totals_json(&open.abandoned_money),
         "processing": open.processing,
         "offline": open.offline,
     })
 }
 
-pub(super) fn as_json(snapshot: &Snapshot) -> Value {
-    let one = |summary| summary_json(summary, snapshot.db_now, MOST_FINDINGS);
+pub(super) fn live_reconciliation_json(snapshot: &Snapshot) -> Value {
+    let one = |summary| summary_json(summary, snapshot.db_now, MAX_FINDINGS_IN_JSON);
     snapshot.live.iter().map(one).collect()
 }
 
-/// One provider's comparison, with its `most` oldest findings.
-pub(in crate::cli) fn summary_json(summary: &Summary, now: Instant, most: usize) -> Value {
+/// Returns one provider's live reconciliation as JSON, with its oldest findings, of which `most` is the maximum number.
+pub(in crate::cli) fn summary_json(
+    summary: &LiveReconciliationSummary,
+    now: Instant,
+    most: usize,
+) -> Value {
     let why = match &summary.status {
-        Status::Partial { why } | Status::NotKnown { why } => Some(why),
-        Status::NotStarted | Status::CatchingUp | Status::Compared => None,
+        LiveReconciliationStatus::Partial { why } | LiveReconciliationStatus::NotKnown { why } => {
+            Some(why)
+        }
+        LiveReconciliationStatus::NotStarted
+        | LiveReconciliationStatus::CatchingUp
+        | LiveReconciliationStatus::Compared => None,
     };
     let findings = summary.findings.iter().take(most);
     json!({
@@ -87,7 +105,7 @@ pub(in crate::cli) fn summary_json(summary: &Summary, now: Instant, most: usize)
         "calibration": summary.calibration,
         "from": summary.compared.map(|window| window.from),
         "to": summary.compared.map(|window| window.to),
-        "age_s": summary.asked_at().map(|at| time::age(at, now)),
+        "age_s": summary.provider_queried_at().map(|at| time::age(at, now)),
         "not_covered": summary.not_covered.iter().map(<&str>::from).collect::<Value>(),
         "open": summary.findings.len(),
         "acknowledged": summary.acknowledged,
@@ -98,7 +116,7 @@ pub(in crate::cli) fn summary_json(summary: &Summary, now: Instant, most: usize)
 fn finding_json(finding: &Finding) -> Value {
     json!({
         "kind": finding.kind,
-        "rule": finding.kind.rule(),
+        "rule": finding.kind.rule_id(),
         "charge": finding.charge,
         "payment": finding.payment,
         "order": finding.order,
@@ -109,7 +127,7 @@ fn finding_json(finding: &Finding) -> Value {
     })
 }
 
-pub(super) fn samples(
+pub(super) fn emit_reconciliation_metrics(
     snapshot: &Snapshot,
     put: &mut impl FnMut(&str, &[(&str, &str)], Option<i128>),
 ) {
@@ -124,11 +142,15 @@ pub(super) fn samples(
     }
     for summary in &snapshot.live {
         let label = [("provider", summary.provider.as_str())];
-        let is_known = summary.status == Status::Compared || !summary.findings.is_empty();
+        let is_known =
+            summary.status == LiveReconciliationStatus::Compared || !summary.findings.is_empty();
         let open = summary.findings.len().try_into().ok();
         put("live_findings", &label, open.filter(|_| is_known));
         if let Some(window) = summary.compared {
-            let age = time::age(summary.asked_at().unwrap_or(window.to), snapshot.db_now);
+            let age = time::age(
+                summary.provider_queried_at().unwrap_or(window.to),
+                snapshot.db_now,
+            );
             let length = time::age(window.from, window.to);
             put("live_age_seconds", &label, Some(age.0.into()));
             put("live_window_seconds", &label, Some(length.0.into()));

@@ -2,12 +2,12 @@
 //!
 //! A value that is not known has no sample, so a graph shows a gap and never 0.
 
-use super::{Verdict, code_of, live, responses};
+use super::{DatabaseCheckResult, exit_code_for_level, live, responses};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::rule::RuleState;
 use payments::time;
 
-/// Every metric, without `unstuck_` before its name.
+/// The names, without the `unstuck_` prefix, and help texts of the main metrics.
 const METRICS: [(&str, &str); 11] = [
     (
         "level",
@@ -62,7 +62,7 @@ pub fn declared_metrics() -> impl Iterator<Item = (&'static str, &'static str)> 
 }
 
 /// Formats the metrics. With several databases, each sample has the label `environment`.
-pub(super) fn prometheus(all: &[Verdict]) -> String {
+pub(super) fn format_prometheus_metrics(all: &[DatabaseCheckResult]) -> String {
     let mut texts: Vec<_> = declared_metrics()
         .map(|(name, help)| {
             (
@@ -75,11 +75,11 @@ pub(super) fn prometheus(all: &[Verdict]) -> String {
         .collect();
     for one in all {
         let place = (all.len() > 1).then_some(("environment", one.status().name));
-        samples(one, |metric, labels, value| {
+        emit_metric_samples(one, |metric, labels, value| {
             let labels: Vec<String> = place
                 .iter()
                 .chain(labels)
-                .map(|(name, value)| format!("{name}=\"{}\"", escaped(value)))
+                .map(|(name, value)| format!("{name}=\"{}\"", escape_label_value(value)))
                 .collect();
             let labels = if labels.is_empty() {
                 String::new()
@@ -99,22 +99,31 @@ pub(super) fn prometheus(all: &[Verdict]) -> String {
         .join("\n")
 }
 
-fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<i128>)) {
+fn emit_metric_samples(
+    verdict: &DatabaseCheckResult,
+    mut put: impl FnMut(&str, &[(&str, &str)], Option<i128>),
+) {
     put(
         "level",
         &[],
-        Some(code_of(verdict.status().level()).number().into()),
+        Some(
+            exit_code_for_level(verdict.status().level())
+                .number()
+                .into(),
+        ),
     );
     put(
         "waiting_for_approval",
         &[],
-        verdict.waiting().and_then(|count| count.try_into().ok()),
+        verdict
+            .plans_awaiting_approval()
+            .and_then(|count| count.try_into().ok()),
     );
     put(
         "waiting_for_service",
         &[],
         verdict
-            .waiting_for_service()
+            .decisions_awaiting_service()
             .and_then(|count| count.try_into().ok()),
     );
     let Some(snapshot) = verdict.snapshot() else {
@@ -126,9 +135,9 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
         Some(snapshot.behind.before(snapshot.db_now).timestamp().into()),
     );
     put("data_age_seconds", &[], Some(snapshot.behind.0.into()));
-    responses::samples(snapshot, &mut put);
-    live::samples(snapshot, &mut put);
-    for (signal, count) in counts(snapshot) {
+    responses::emit_http_response_metrics(snapshot, &mut put);
+    live::emit_reconciliation_metrics(snapshot, &mut put);
+    for (signal, count) in monitoring_signal_counts(snapshot) {
         let (label, pulse) = (("signal", signal.as_str()), snapshot.signal_count(signal));
         put("signal_not_known", &[label], Some(count.is_none().into()));
         put("signal_rows", &[label], count.map(i128::from));
@@ -158,16 +167,16 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
         put(
             "rule_broken",
             &label,
-            is_known.then_some((!report.breaches().is_empty()).into()),
+            is_known.then_some((!report.violations().is_empty()).into()),
         );
     }
 }
 
-/// Returns the count of each mapped signal. A count of 0 is not known while rows may be hidden or
-/// old.
-fn counts(snapshot: &Snapshot) -> impl Iterator<Item = (Signal, Option<u64>)> {
+/// Returns the count of each monitored signal that the table mapping supports. A count of 0 is reported as not known
+/// while rows may be hidden or out of date.
+fn monitoring_signal_counts(snapshot: &Snapshot) -> impl Iterator<Item = (Signal, Option<u64>)> {
     let count = |signal| {
-        Some(snapshot.signal_count(signal)?.count.least())
+        Some(snapshot.signal_count(signal)?.count.lower_bound())
             .filter(|count| *count > 0 || snapshot.warnings.is_empty())
     };
     Signal::ALL
@@ -176,7 +185,7 @@ fn counts(snapshot: &Snapshot) -> impl Iterator<Item = (Signal, Option<u64>)> {
         .map(move |signal| (signal, count(signal)))
 }
 
-fn escaped(value: &str) -> String {
+fn escape_label_value(value: &str) -> String {
     value
         .replace('\\', "\\\\")
         .replace('"', "\\\"")
@@ -184,7 +193,7 @@ fn escaped(value: &str) -> String {
 }
 
 /// Formats the Nagios performance data, such as ` | stuck=14 unknown=U`, where U means not known.
-pub(super) fn performance(all: &[Verdict]) -> String {
+pub(super) fn format_nagios_performance_data(all: &[DatabaseCheckResult]) -> String {
     let mut values = Vec::new();
     for one in all {
         let place = if all.len() > 1 {
@@ -195,10 +204,13 @@ pub(super) fn performance(all: &[Verdict]) -> String {
         let signals = one
             .snapshot()
             .into_iter()
-            .flat_map(counts)
+            .flat_map(monitoring_signal_counts)
             .filter(|(signal, _)| *signal != Signal::Xmin)
             .map(|(signal, count)| (signal.as_str(), count));
-        let of_responses = one.snapshot().into_iter().flat_map(responses::performance);
+        let of_responses = one
+            .snapshot()
+            .into_iter()
+            .flat_map(responses::nagios_performance_values);
         let set_aside = one
             .snapshot()
             .and_then(|snapshot| snapshot.set_aside.as_ref());

@@ -2,10 +2,10 @@
 
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
-use payments::rates::{Origin, Recent};
+use payments::rates::{HttpResponseDataSource, RecentResponseCounts};
 use serde_json::{Value, json};
 
-use engine::responses::describe;
+use engine::responses::describe_recent_counts;
 
 /// The names of the metrics without `unstuck_`, and their help texts.
 pub(super) const METRICS: [(&str, &str); 5] = [
@@ -30,14 +30,15 @@ pub(super) const METRICS: [(&str, &str); 5] = [
     ),
 ];
 
-/// Returns the counts, or the reason why they are not known. `None` means that they are off.
-fn recent(snapshot: &Snapshot) -> Option<Result<Recent, &str>> {
+/// Returns the counts of the service's recent responses, or the reason why they are not known. `None` means that
+/// counting responses is turned off.
+fn recent_response_counts(snapshot: &Snapshot) -> Option<Result<RecentResponseCounts, &str>> {
     let rates = match &snapshot.rates {
         Answer::Off { .. } => return None,
         Answer::NotKnown { why } => return Some(Err(why)),
         Answer::Known { value, .. } => value,
     };
-    let Some(recent) = rates.recent(snapshot.db_now) else {
+    let Some(recent) = rates.recent_counts(snapshot.db_now) else {
         return Some(Err(
             "not all requests of the last five minutes could be read from the table",
         ));
@@ -50,23 +51,23 @@ fn recent(snapshot: &Snapshot) -> Option<Result<Recent, &str>> {
     })
 }
 
-fn origin(snapshot: &Snapshot) -> Option<&Origin> {
+fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseDataSource> {
     snapshot.rates.value()?.origin.as_ref()
 }
 
-fn unparsed_lines(snapshot: &Snapshot) -> Option<u64> {
-    Some(origin(snapshot)?.lines?.unparsed)
+fn unparsed_log_line_count(snapshot: &Snapshot) -> Option<u64> {
+    Some(response_counts_source(snapshot)?.lines?.unparsed)
 }
 
-pub(super) fn samples(
+pub(super) fn emit_http_response_metrics(
     snapshot: &Snapshot,
     put: &mut impl FnMut(&str, &[(&str, &str)], Option<i128>),
 ) {
-    let Some(recent) = recent(snapshot) else {
+    let Some(recent) = recent_response_counts(snapshot) else {
         return;
     };
     put("responses_not_known", &[], Some(recent.is_err().into()));
-    let Ok(Recent { counts, window }) = recent else {
+    let Ok(RecentResponseCounts { counts, window }) = recent else {
         return;
     };
     for (code, count) in [("409", counts.conflict), ("422", counts.mismatch)] {
@@ -74,13 +75,13 @@ pub(super) fn samples(
     }
     put("responses_all", &[], Some(counts.requests.into()));
     put("responses_window_seconds", &[], Some(window.0.into()));
-    let unparsed = unparsed_lines(snapshot).map(i128::from);
+    let unparsed = unparsed_log_line_count(snapshot).map(i128::from);
     put("responses_unparsed_lines", &[], unparsed);
 }
 
 /// The performance values for Nagios. `None` is a value that is not known.
-pub(super) fn performance(snapshot: &Snapshot) -> Vec<(&'static str, Option<u64>)> {
-    let Some(recent) = recent(snapshot) else {
+pub(super) fn nagios_performance_values(snapshot: &Snapshot) -> Vec<(&'static str, Option<u64>)> {
+    let Some(recent) = recent_response_counts(snapshot) else {
         return Vec::new();
     };
     let counts = recent.ok().map(|recent| recent.counts);
@@ -88,17 +89,17 @@ pub(super) fn performance(snapshot: &Snapshot) -> Vec<(&'static str, Option<u64>
         ("responses_409", counts.map(|counts| counts.conflict)),
         ("responses_422", counts.map(|counts| counts.mismatch)),
     ];
-    values.extend(unparsed_lines(snapshot).map(|lines| ("unparsed_lines", Some(lines))));
+    values.extend(unparsed_log_line_count(snapshot).map(|lines| ("unparsed_lines", Some(lines))));
     values
 }
 
-pub(super) fn as_json(snapshot: &Snapshot) -> Value {
-    let (state, why, recent) = match recent(snapshot) {
+pub(super) fn response_counts_json(snapshot: &Snapshot) -> Value {
+    let (state, why, recent) = match recent_response_counts(snapshot) {
         None => ("off", Some("add [responses] to the configuration"), None),
         Some(Err(why)) => ("not_known", Some(why), None),
         Some(Ok(recent)) => ("known", None, Some(recent)),
     };
-    let source = origin(snapshot).map_or("a table", |origin| &origin.name);
+    let source = response_counts_source(snapshot).map_or("a table", |origin| &origin.name);
     json!({
         "state": state,
         "why": why,
@@ -107,19 +108,20 @@ pub(super) fn as_json(snapshot: &Snapshot) -> Value {
         "all": recent.map(|recent| recent.counts.requests),
         "409": recent.map(|recent| recent.counts.conflict),
         "422": recent.map(|recent| recent.counts.mismatch),
-        "lines": origin(snapshot).and_then(|origin| origin.lines),
+        "lines": response_counts_source(snapshot).and_then(|origin| origin.lines),
     })
 }
 
-/// A sentence to append to `line`, with the counts of a log or of Prometheus. It gives the reason
-/// for counts that are not known when a worse alarm has taken its place in the line.
-pub(super) fn sentence(snapshot: &Snapshot, line: &str) -> Option<String> {
-    if let Some(why) = snapshot.rates.unanswered() {
+/// Returns a sentence to append to the status line `line`, with the response counts from a log or from Prometheus. If
+/// the counts are not known and a worse alarm has displaced the reason from the status line, the sentence gives that
+/// reason.
+pub(super) fn describe_http_response_counts(snapshot: &Snapshot, line: &str) -> Option<String> {
+    if let Some(why) = snapshot.rates.not_known_reason() {
         let why = why.trim_end_matches('.');
         return (!line.contains(why))
             .then(|| format!("The rates of 409 and 422 are NOT KNOWN: {why}"));
     }
-    origin(snapshot)?;
-    let recent = recent(snapshot)?.ok()?;
-    Some(format!("Responses: {}", describe(recent)))
+    response_counts_source(snapshot)?;
+    let recent = recent_response_counts(snapshot)?.ok()?;
+    Some(format!("Responses: {}", describe_recent_counts(recent)))
 }

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::{CheckState, Finding};
+use super::{CheckState, DoctorFinding};
 use config::settings::{Settings, SettingsError};
-use guard::server::{DisabledReason, ServerFacts, revoke_from_public};
-use mapping::Index;
-use mapping::own_rules::Replacement;
-use mapping::readiness::{Problem, Severity};
+use guard::server::{DatabaseServerInfo, QueryDisabledReason, revoke_from_public_sql};
+use mapping::MissingIndex;
+use mapping::own_rules::QueryFileOutcome;
+use mapping::readiness::{MappingProblem, MappingProblemSeverity};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
 
 /// Reports that there is no usable database address.
-pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
+pub fn report_unusable_database_url(error: &SettingsError, settings: &Settings) -> DoctorFinding {
     match error {
-        why @ SettingsError::BadAddress(..) => Finding::wrong(
+        why @ SettingsError::BadAddress(..) => DoctorFinding::check_failed(
             format!("database: {why}"),
             format!("correct {}", settings.database_variable),
         ),
@@ -24,7 +24,7 @@ pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
         | SettingsError::NoSuchEnvironment { .. }
         | SettingsError::WhichEnvironment { .. }
         | SettingsError::Theme(_)
-        | SettingsError::SameDatabase(..) => Finding::not_known(
+        | SettingsError::SameDatabase(..) => DoctorFinding::not_known(
             format!("database: {} is not set", settings.database_variable),
             format!(
                 "set {} to an address such as postgres://unstuck_console@host/payments",
@@ -35,7 +35,7 @@ pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
 }
 
 /// Reports that the server was unreachable or refused the connection.
-pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
+pub fn report_connection_failure(error: &StoreError, settings: &Settings) -> DoctorFinding {
     let variable = &settings.database_variable;
     let fix = match error {
         StoreError::Unreachable { .. } => {
@@ -61,33 +61,38 @@ pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
             format!("check the user, password and database name in {variable}")
         }
     };
-    Finding::not_known(format!("database: {error}"), fix)
+    DoctorFinding::not_known(format!("database: {error}"), fix)
 }
 
-/// Reports the facts that were read on connecting.
-pub fn facts(facts: &ServerFacts, settings: &Settings) -> Vec<Finding> {
+/// Checks what was read from the database server on connecting: the role and its privileges, the table mapping, the
+/// environment and the disabled features.
+pub fn check_database_server_setup(
+    facts: &DatabaseServerInfo,
+    settings: &Settings,
+) -> Vec<DoctorFinding> {
     let mut findings = vec![
-        Finding::good(format!(
+        DoctorFinding::check_passed(format!(
             "database: {} on {}, as role {}",
             facts.database, facts.server, facts.role
         )),
-        Finding::good(format!("mapping: {}", facts.profile)),
-        environment(facts, settings),
-        rights(facts),
+        DoctorFinding::check_passed(format!("mapping: {}", facts.profile)),
+        check_environment_matches(facts, settings),
+        check_role_privileges(facts),
     ];
     findings.push(match &facts.read_only {
-        None => Finding::good("actions: possible, unless listed as off"),
-        Some(why) => Finding::wrong(
+        None => DoctorFinding::check_passed("actions: possible, unless listed as off"),
+        Some(why) => DoctorFinding::check_failed(
             format!("actions: not possible. {why}"),
-            fix_of_actions(facts),
+            advice_to_enable_actions(facts),
         ),
     });
-    findings.extend(panels(facts));
+    findings.extend(report_disabled_features(facts));
     findings
 }
 
-/// Returns how to enable actions. Excess privileges disable them only in a production database.
-fn fix_of_actions(facts: &ServerFacts) -> String {
+/// Returns advice on how to enable the console's write actions. Excess privileges disable them only in a production
+/// database.
+fn advice_to_enable_actions(facts: &DatabaseServerInfo) -> String {
     let why = facts.read_only.as_deref().unwrap_or_default();
     if why.contains("is not an operator")
         || why.contains(&format!("GRANT {} TO", facts.operator_role))
@@ -116,62 +121,62 @@ fn fix_of_actions(facts: &ServerFacts) -> String {
     fix.to_owned()
 }
 
-fn environment(facts: &ServerFacts, settings: &Settings) -> Finding {
+fn check_environment_matches(facts: &DatabaseServerInfo, settings: &Settings) -> DoctorFinding {
     match (&facts.environment, &settings.environment) {
-        (Some(theirs), Some(ours)) if theirs == ours => Finding::good(format!(
+        (Some(theirs), Some(ours)) if theirs == ours => DoctorFinding::check_passed(format!(
             "environment: the database and the configuration both say {ours} ({})",
-            ours.kind.band()
+            ours.kind.banner_label()
         )),
-        (Some(theirs), Some(ours)) => Finding::wrong(
+        (Some(theirs), Some(ours)) => DoctorFinding::check_failed(
             format!(
                 "environment: the database says {theirs} ({}), but the configuration says \
                  {ours} ({})",
-                theirs.kind.band(),
-                ours.kind.band()
+                theirs.kind.banner_label(),
+                ours.kind.banner_label()
             ),
             "check that you are connected to the intended database, then correct the \
              configuration",
         ),
-        (Some(theirs), None) => Finding::wrong(
+        (Some(theirs), None) => DoctorFinding::check_failed(
             format!(
                 "environment: the database says {theirs}, but the configuration names no \
              environment"
             ),
             format!("add [environments.{theirs}] with its kind to unstuck.toml"),
         ),
-        (None, _) => Finding::not_known(
+        (None, _) => DoctorFinding::not_known(
             "environment: no environment name could be read from the database",
             "have an administrator run unstuck install --apply --environment NAME --kind KIND",
         ),
     }
 }
 
-fn rights(facts: &ServerFacts) -> Finding {
+fn check_role_privileges(facts: &DatabaseServerInfo) -> DoctorFinding {
     match &facts.excess_rights {
-        Answer::Known { value, .. } if value.is_empty() => Finding::good(format!(
+        Answer::Known { value, .. } if value.is_empty() => DoctorFinding::check_passed(format!(
             "rights: role {} has only SELECT and EXECUTE privileges",
             facts.role
         )),
-        Answer::Known { value, .. } => Finding::wrong(
+        Answer::Known { value, .. } => DoctorFinding::check_failed(
             format!(
                 "rights: role {} has more privileges than it needs: {}",
                 facts.role,
-                few(value)
+                join_first_five_with_count(value)
             ),
-            fix_of_rights(value, &facts.operator_role),
+            advice_to_drop_privileges(value, &facts.operator_role),
         ),
-        Answer::NotKnown { why } | Answer::Off { why } => Finding::not_known(
+        Answer::NotKnown { why } | Answer::Off { why } => DoctorFinding::not_known(
             format!("rights: not known ({why})"),
             "allow the role to read pg_catalog",
         ),
     }
 }
 
-/// Returns how to lose the excess privileges. One that every role has cannot be avoided by
-/// connecting as another, and PostgreSQL 14 gives every role CREATE on schema `public`.
-fn fix_of_rights(excess: &[String], operator_role: &str) -> String {
+/// Returns advice on removing the excess privileges. A privilege that every role has cannot be avoided by connecting as
+/// another role, and PostgreSQL 14 gives every role CREATE on schema `public`.
+fn advice_to_drop_privileges(excess: &[String], operator_role: &str) -> String {
     let revoke = |right: &String| {
-        if let Some(statement) = revoke_from_public(right) {
+        if let Some(statement) = revoke_from_public_sql(right) {
             return Some(format!("have an administrator run: {statement}"));
         }
         let schema = right
@@ -194,53 +199,58 @@ fn fix_of_rights(excess: &[String], operator_role: &str) -> String {
 }
 
 /// Reports whether schema `unstuck` matches what this version installs.
-pub fn installed(differences: Result<Vec<String>, StoreError>) -> Finding {
+pub fn check_installed_schema(differences: Result<Vec<String>, StoreError>) -> DoctorFinding {
     match differences {
-        Ok(none) if none.is_empty() => Finding::good(
+        Ok(none) if none.is_empty() => DoctorFinding::check_passed(
             "schema unstuck: all functions, triggers, tables, privileges and limits match \
              what this version installs",
         ),
-        Ok(found) => Finding::wrong(
-            format!("schema unstuck: {}", few(&found)),
+        Ok(found) => DoctorFinding::check_failed(
+            format!("schema unstuck: {}", join_first_five_with_count(&found)),
             "if you changed the mapping, run unstuck install --apply again. Otherwise find \
              out who changed the schema before anybody uses --act",
         ),
         Err(StoreError::CannotAnswer { why }) => {
-            Finding::wrong("schema unstuck: installed by a different release", why)
+            DoctorFinding::check_failed("schema unstuck: installed by a different release", why)
         }
-        Err(why) => Finding::not_known(
+        Err(why) => DoctorFinding::not_known(
             format!("schema unstuck: could not be checked ({why})"),
             "allow the role to read pg_catalog",
         ),
     }
 }
 
-/// Reports the time zone, the expiry and the gaps of `[finish]`.
-pub fn mapping(problems: Result<Vec<Problem>, StoreError>) -> Vec<Finding> {
-    let finding = |problem: Problem| Finding {
+/// Reports the table mapping's problems, which concern the time zone, the expiry and what the `[finish]` section does
+/// not cover.
+pub fn report_mapping_problems(
+    problems: Result<Vec<MappingProblem>, StoreError>,
+) -> Vec<DoctorFinding> {
+    let finding = |problem: MappingProblem| DoctorFinding {
         standing: match problem.severity {
-            Severity::Warning => CheckState::Warning,
-            Severity::Wrong | Severity::BlocksResumes => CheckState::Wrong,
+            MappingProblemSeverity::Warning => CheckState::Warning,
+            MappingProblemSeverity::Wrong | MappingProblemSeverity::BlocksResumes => {
+                CheckState::Wrong
+            }
         },
         what: problem.what,
         fix: Some(problem.fix),
     };
     match problems {
         Ok(problems) => problems.into_iter().map(finding).collect(),
-        Err(why) => vec![Finding::not_known(
+        Err(why) => vec![DoctorFinding::not_known(
             format!("mapping: could not be checked against the rows ({why})"),
             "fix the error above, then run unstuck doctor again",
         )],
     }
 }
 
-/// Reports whether a file of `--queries` is used.
-pub fn replacement(replacement: &Replacement) -> Finding {
+/// Reports whether a SQL file in the `--queries` folder replaces the built-in query, or why it is not used.
+pub fn report_query_file_use(replacement: &QueryFileOutcome) -> DoctorFinding {
     match replacement {
-        Replacement::Used { file } => {
-            Finding::good(format!("query files: {file} replaces the built-in one"))
+        QueryFileOutcome::Used { file } => {
+            DoctorFinding::check_passed(format!("query files: {file} replaces the built-in one"))
         }
-        Replacement::LeftOut { file, why } => Finding::wrong(
+        QueryFileOutcome::LeftOut { file, why } => DoctorFinding::check_failed(
             format!("query files: {file} is not used: {why}"),
             "correct the file, or remove it from the folder of --queries",
         ),
@@ -248,7 +258,7 @@ pub fn replacement(replacement: &Replacement) -> Finding {
 }
 
 /// Lists the first five items and counts the rest.
-fn few(all: &[String]) -> String {
+fn join_first_five_with_count(all: &[String]) -> String {
     let shown: Vec<&str> = all.iter().take(5).map(String::as_str).collect();
     match all.len().saturating_sub(shown.len()) {
         0 => shown.join("; "),
@@ -257,44 +267,44 @@ fn few(all: &[String]) -> String {
 }
 
 /// Lists the features that are off or whose queries failed, with one line per reason.
-fn panels(facts: &ServerFacts) -> Vec<Finding> {
-    let mut by_reason: BTreeMap<(DisabledReason, &str), Vec<String>> = BTreeMap::new();
+fn report_disabled_features(facts: &DatabaseServerInfo) -> Vec<DoctorFinding> {
+    let mut by_reason: BTreeMap<(QueryDisabledReason, &str), Vec<String>> = BTreeMap::new();
     for off in &facts.off {
         let names = by_reason.entry((off.lack, &off.why)).or_default();
-        let name = super::features::describe(&off.query);
+        let name = super::features::describe_feature(&off.query);
         if !names.contains(&name) {
             names.push(name);
         }
     }
     if by_reason.is_empty() {
-        return vec![Finding::good(
+        return vec![DoctorFinding::check_passed(
             "queries: all queries and rules can run on these tables",
         )];
     }
     let fix = "correct the mapping, the rule file or the table. Until then the features whose queries \
      failed show NOT KNOWN";
-    let line = |((lack, why), names): ((DisabledReason, &str), Vec<String>)| match (
+    let line = |((lack, why), names): ((QueryDisabledReason, &str), Vec<String>)| match (
         lack,
         names.join(", "),
     ) {
-        (DisabledReason::Off, names) => Finding {
+        (QueryDisabledReason::Off, names) => DoctorFinding {
             standing: CheckState::Off,
             what: format!("off: {names}: {why}"),
             fix: None,
         },
-        (DisabledReason::Failed, names) => {
-            Finding::not_known(format!("queries: failed for {names}: {why}"), fix)
+        (QueryDisabledReason::Failed, names) => {
+            DoctorFinding::not_known(format!("queries: failed for {names}: {why}"), fix)
         }
     };
     by_reason.into_iter().map(line).collect()
 }
 
-/// Checks the difference between the two clocks. Holds, leases and look-ups expire by the
-/// database's clock.
-pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
-    let apart = time::age(theirs, ours.0).max(time::until(theirs, ours.0));
+/// Checks the difference between this machine's clock and the database's. Operators' holds, leases and provider
+/// look-ups expire by the database's clock.
+pub fn check_clock_skew(theirs: Instant, ours: Now, allowed: Seconds) -> DoctorFinding {
+    let apart = time::age(theirs, ours.0).max(time::time_until(theirs, ours.0));
     if apart > allowed {
-        Finding::wrong(
+        DoctorFinding::check_failed(
             format!(
                 "clocks: this machine and the database are {} apart",
                 time::format_duration(apart)
@@ -303,7 +313,7 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
              the database checks its age by its own clock",
         )
     } else {
-        Finding::good(format!(
+        DoctorFinding::check_passed(format!(
             "clocks: this machine and the database are {} apart (up to {} is allowed)",
             time::format_duration(apart),
             time::format_duration(allowed)
@@ -312,19 +322,23 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
 }
 
 /// Lists the missing indexes, each with the statement that creates it.
-pub fn indexes(missing: Result<Vec<Index>, StoreError>) -> Vec<Finding> {
-    let wrong = |index: Index| {
-        Finding::wrong(
+pub fn report_missing_indexes(
+    missing: Result<Vec<MissingIndex>, StoreError>,
+) -> Vec<DoctorFinding> {
+    let wrong = |index: MissingIndex| {
+        DoctorFinding::check_failed(
             format!("indexes: an index is missing: {}", index.why),
             index.definition,
         )
     };
     match missing {
         Ok(none) if none.is_empty() => {
-            vec![Finding::good("indexes: none is missing on this server")]
+            vec![DoctorFinding::check_passed(
+                "indexes: none is missing on this server",
+            )]
         }
         Ok(missing) => missing.into_iter().map(wrong).collect(),
-        Err(why) => vec![Finding::not_known(
+        Err(why) => vec![DoctorFinding::not_known(
             format!("indexes: {why}"),
             "fix the error above, then run unstuck doctor again",
         )],

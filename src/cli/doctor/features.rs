@@ -3,7 +3,7 @@
 /// Describes the feature that a query or a built-in rule provides.
 ///
 /// Any other name is returned unchanged, because the user knows it from the configuration.
-pub fn describe(name: &str) -> String {
+pub fn describe_feature(name: &str) -> String {
     let is_built_in_rule = name
         .strip_prefix('I')
         .is_some_and(|number| number.parse::<u8>().is_ok());
@@ -13,10 +13,10 @@ pub fn describe(name: &str) -> String {
     if let Some(cause) = name.strip_prefix("get_others_") {
         return format!("triage --others for \"{}\"", cause.replace('_', " "));
     }
-    feature_of_query(name).unwrap_or(name).to_owned()
+    feature_name_for_query(name).unwrap_or(name).to_owned()
 }
 
-fn feature_of_query(query: &str) -> Option<&'static str> {
+fn feature_name_for_query(query: &str) -> Option<&'static str> {
     Some(match query {
         "get_pulse" | "get_checksum" => "signal counts",
         "get_stuck" => "the list of stuck records",
@@ -63,20 +63,20 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
 mod tests {
     use mapping::named_query::NamedQuery;
 
-    use super::describe;
+    use super::describe_feature;
 
     #[test]
     fn every_query_has_a_plain_name() {
         for query in NamedQuery::all() {
-            let name = describe(query.as_str());
+            let name = describe_feature(query.as_str());
             assert!(!name.contains('_'), "{name}");
         }
     }
 
     #[test]
     fn names_from_the_configuration_are_kept() {
-        assert_eq!(describe("I13"), "rule I13");
-        assert_eq!(describe("finish.adopt"), "finish.adopt");
-        assert_eq!(describe("Invoices"), "Invoices");
+        assert_eq!(describe_feature("I13"), "rule I13");
+        assert_eq!(describe_feature("finish.adopt"), "finish.adopt");
+        assert_eq!(describe_feature("Invoices"), "Invoices");
     }
 }

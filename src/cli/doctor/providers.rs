@@ -1,25 +1,25 @@
 //! The lines of `unstuck doctor` about providers. Real requests test what each API key may read,
 //! and whether paid payments are found.
 
-use super::{CheckState, Finding};
+use super::{CheckState, DoctorFinding};
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::calibration::calibrate;
-use payments::calibration::{Calibration, CalibrationReport};
+use engine::calibration::calibrate_provider;
+use payments::calibration::{Calibration, ProviderCalibrationReport};
 use payments::ids::ProviderName;
-use pgconnect::Variable;
-use provider::{Adapter, HttpProvider, OpenError, Right};
+use pgconnect::EnvVarReader;
+use provider::{Adapter, HttpProvider, KeyReadPermission, ProviderSetupError};
 use store::postgres::PgStore;
 
-/// `store` is absent when the database could not be reached.
-pub(super) async fn findings(
+/// Checks every configured provider and returns the results. `store` is absent when the database could not be reached.
+pub(super) async fn check_providers(
     settings: &Settings,
     store: Option<&PgStore>,
-    variable: Variable<'_>,
-) -> Vec<Finding> {
-    let opened = connect::providers(settings, variable);
+    variable: EnvVarReader<'_>,
+) -> Vec<DoctorFinding> {
+    let opened = connect::open_configured_providers(settings, variable);
     if opened.is_empty() {
-        return vec![Finding::wrong(
+        return vec![DoctorFinding::check_failed(
             "providers: none is configured, so payments cannot be looked up",
             "add [providers.NAME], where NAME is the provider's name as your payment service \
              stores it",
@@ -27,31 +27,42 @@ pub(super) async fn findings(
     }
     let mut findings = Vec::new();
     for (adapter, (name, opened)) in settings.providers.iter().zip(opened) {
-        findings.extend(requests(adapter));
+        findings.extend(report_adapter_requests(adapter));
         let provider = match opened {
             Ok(provider) => provider,
             Err(error) => {
-                findings.push(Finding::wrong(error.to_string(), fix_of(&error)));
+                findings.push(DoctorFinding::check_failed(
+                    error.to_string(),
+                    advice_for_provider_setup_error(&error),
+                ));
                 continue;
             }
         };
-        findings.push(key_retention(&provider));
+        findings.push(report_idempotency_key_retention(&provider));
         // Calibration comes first, because it tells which lists this shop needs.
         if let Some(store) = store {
-            findings.extend(calibration(&name, &calibrate(store, &provider).await));
+            findings.extend(report_provider_lookup_test(
+                &name,
+                &calibrate_provider(store, &provider).await,
+            ));
         }
-        findings.extend(rights(&name, &provider.rights().await));
+        findings.extend(report_api_key_permissions(
+            &name,
+            &provider.probe_key_permissions().await,
+        ));
     }
     findings
 }
 
-/// Lists every request that can be sent, and warns if the key can do more than those.
-fn requests(adapter: &Adapter) -> Vec<Finding> {
+/// Lists every request that the provider adapter can send, and warns if the API key can do more than those.
+fn report_adapter_requests(adapter: &Adapter) -> Vec<DoctorFinding> {
     let name = &adapter.name;
-    let line = |request| Finding::good(format!("provider {name}: can send {request}"));
-    let mut findings: Vec<Finding> = adapter.requests().into_iter().map(line).collect();
+    let line =
+        |request| DoctorFinding::check_passed(format!("provider {name}: can send {request}"));
+    let mut findings: Vec<DoctorFinding> =
+        adapter.possible_requests().into_iter().map(line).collect();
     let warning = adapter.auth.as_ref().and_then(|auth| auth.warning.as_ref());
-    findings.extend(warning.map(|warning| Finding {
+    findings.extend(warning.map(|warning| DoctorFinding {
         standing: CheckState::Warning,
         what: format!("provider {name}: {warning} Guard it like your payment service's own key."),
         fix: None,
@@ -59,9 +70,9 @@ fn requests(adapter: &Adapter) -> Vec<Finding> {
     findings
 }
 
-fn key_retention(provider: &HttpProvider) -> Finding {
+fn report_idempotency_key_retention(provider: &HttpProvider) -> DoctorFinding {
     let name = provider.name();
-    Finding::good(match provider.terms().key_retention {
+    DoctorFinding::check_passed(match provider.key_retention_and_delays().key_retention {
         Some(kept) => format!(
             "provider {name}: supports look-ups; keeps idempotency keys for {}",
             payments::time::format_duration(kept)
@@ -73,7 +84,10 @@ fn key_retention(provider: &HttpProvider) -> Finding {
     })
 }
 
-fn calibration(name: &ProviderName, report: &CalibrationReport) -> Vec<Finding> {
+fn report_provider_lookup_test(
+    name: &ProviderName,
+    report: &ProviderCalibrationReport,
+) -> Vec<DoctorFinding> {
     let mode = report.mode.map_or_else(
         || "mode not known".to_owned(),
         |mode| format!("{mode} mode"),
@@ -83,14 +97,14 @@ fn calibration(name: &ProviderName, report: &CalibrationReport) -> Vec<Finding> 
         report.found, report.sampled
     );
     let mut findings = vec![match &report.calibration {
-        Calibration::Confirmed => Finding::good(counted),
-        Calibration::Failed { why } => Finding::wrong(
+        Calibration::Confirmed => DoctorFinding::check_passed(counted),
+        Calibration::Failed { why } => DoctorFinding::check_failed(
             format!(
                 "{counted}, so a look-up that finds nothing is no proof that nothing was charged"
             ),
             why,
         ),
-        Calibration::NoPaidRows => Finding {
+        Calibration::NoPaidRows => DoctorFinding {
             standing: CheckState::Off,
             what: format!(
                 "provider {name}: {mode}; there is no paid payment to test the account with, \
@@ -101,18 +115,23 @@ fn calibration(name: &ProviderName, report: &CalibrationReport) -> Vec<Finding> 
     }];
     if !report.links.is_empty() {
         let links = &report.links;
-        findings.push(Finding::good(format!("provider {name}: links = {links}")));
+        findings.push(DoctorFinding::check_passed(format!(
+            "provider {name}: links = {links}"
+        )));
     }
     findings
 }
 
-fn rights(name: &ProviderName, rights: &[Right]) -> Vec<Finding> {
+fn report_api_key_permissions(
+    name: &ProviderName,
+    rights: &[KeyReadPermission],
+) -> Vec<DoctorFinding> {
     let readable = rights.iter().filter(|right| right.refusal.is_none());
     let readable: Vec<&str> = readable.map(|right| right.list.as_str()).collect();
     let mut findings = Vec::new();
     if !readable.is_empty() {
         let lists = readable.join(", ");
-        findings.push(Finding::good(format!(
+        findings.push(DoctorFinding::check_passed(format!(
             "provider {name}: the API key may list {lists}"
         )));
     }
@@ -128,7 +147,7 @@ fn rights(name: &ProviderName, rights: &[Right]) -> Vec<Finding> {
         }
     }
     findings.extend(refused.into_iter().map(|(why, lists)| {
-        Finding::wrong(
+        DoctorFinding::check_failed(
             format!("provider {name}: cannot list {}: {why}", lists.join(", ")),
             format!(
                 "check the API key, its read permissions, and `base_url` in [providers.{name}]"
@@ -138,29 +157,29 @@ fn rights(name: &ProviderName, rights: &[Right]) -> Vec<Finding> {
     findings
 }
 
-fn fix_of(error: &OpenError) -> String {
+fn advice_for_provider_setup_error(error: &ProviderSetupError) -> String {
     match error {
-        OpenError::NoAddress(_) | OpenError::BadAddress { .. } => {
+        ProviderSetupError::NoAddress(_) | ProviderSetupError::BadAddress { .. } => {
             "set `base_url` in the provider's section to an https address".to_owned()
         }
-        OpenError::SecretMissing { variable, .. } => {
+        ProviderSetupError::SecretMissing { variable, .. } => {
             format!("set {variable} to a restricted, read-only API key of this provider")
         }
-        OpenError::SecretTooStrong { variable, .. }
-        | OpenError::SecretUnusable { variable, .. } => {
+        ProviderSetupError::SecretTooStrong { variable, .. }
+        | ProviderSetupError::SecretUnusable { variable, .. } => {
             format!(
                 "create a restricted, read-only API key at the provider and set {variable} to it"
             )
         }
-        OpenError::UserUnusable {
+        ProviderSetupError::UserUnusable {
             variable, expected, ..
         } => {
             format!("set {variable} to {expected}, or name another variable in `user_env`")
         }
-        OpenError::BadHeader(_) => {
+        ProviderSetupError::BadHeader(_) => {
             "correct `header` under [auth] in the provider's adapter file".to_owned()
         }
-        OpenError::NoTls(_) => {
+        ProviderSetupError::NoTls(_) => {
             "install the system's certificates (package ca-certificates)".to_owned()
         }
     }

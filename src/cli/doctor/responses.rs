@@ -1,40 +1,49 @@
 //! Reads the source of `[responses]` once, and reports on it.
 
-use guard::server::{DisabledReason, ServerFacts};
+use guard::server::{DatabaseServerInfo, QueryDisabledReason};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
-use pgconnect::Variable;
-use responses::Counts;
+use pgconnect::EnvVarReader;
+use responses::HttpResponseCounts;
 
-use super::{CheckState, Finding};
+use super::{CheckState, DoctorFinding};
 use engine::clock;
-use engine::responses::{Report, ResponseFeed, ResponsesConfig, Source, describe};
+use engine::responses::{
+    HttpResponseCountFeed, ResponseCountSource, ResponseCountsConfig, ResponseCountsReport,
+    describe_recent_counts,
+};
 
-pub(super) async fn findings(config: &ResponsesConfig, variable: Variable<'_>) -> Vec<Finding> {
-    let feed = ResponseFeed::start(config, variable);
-    feed.wait_for_first().await;
-    let report = feed.report();
+pub(super) async fn check_http_response_count_source(
+    config: &ResponseCountsConfig,
+    variable: EnvVarReader<'_>,
+) -> Vec<DoctorFinding> {
+    let feed = HttpResponseCountFeed::start(config, variable);
+    feed.wait_for_first_counts().await;
+    let report = feed.latest_counts();
     let counts = match &report {
-        Report::Known(counts) => counts,
-        Report::NotKnown(why) => {
-            return vec![Finding::not_known(
+        ResponseCountsReport::Known(counts) => counts,
+        ResponseCountsReport::NotKnown(why) => {
+            return vec![DoctorFinding::not_known(
                 format!("responses: {why}"),
                 "fix the access log or Prometheus server, or correct the [responses] \
                  section. Until then the rates of HTTP 409 and 422 are NOT KNOWN",
             )];
         }
     };
-    let mut findings = vec![Finding::good(summary(&config.source, counts))];
+    let mut findings = vec![DoctorFinding::check_passed(describe_response_count_source(
+        &config.source,
+        counts,
+    ))];
     let notes = [
-        report.unparsed_remark(),
-        report.short_window_remark(clock::now().0),
-        cleartext_note(&config.source),
+        report.unparsed_log_lines_warning(),
+        report.short_time_window_warning(clock::now().0),
+        unencrypted_token_warning(&config.source),
     ];
     let notes = notes.into_iter().flatten();
-    findings.extend(notes.map(|note| Finding::good(format!("responses: {note}"))));
+    findings.extend(notes.map(|note| DoctorFinding::check_passed(format!("responses: {note}"))));
     let lines = counts.rates.origin.as_ref().and_then(|origin| origin.lines);
     if let Some(lines) = lines.filter(|lines| lines.counted == 0 && lines.filtered > 0) {
-        findings.push(Finding::not_known(
+        findings.push(DoctorFinding::not_known(
             format!(
                 "responses: the filter left out all {} responses of the last hour",
                 lines.filtered
@@ -45,9 +54,10 @@ pub(super) async fn findings(config: &ResponsesConfig, variable: Variable<'_>) -
     findings
 }
 
-/// Names the key that turns the rates on, when no table has them either.
-pub(super) fn how_to_turn_on(snapshot: &Snapshot) -> Option<Finding> {
-    matches!(snapshot.rates, Answer::Off { .. }).then(|| Finding {
+/// Reports that the rates of HTTP 409 and 422 are off and names the configuration key that turns them on, unless a
+/// table already provides them.
+pub(super) fn advice_to_enable_response_rates(snapshot: &Snapshot) -> Option<DoctorFinding> {
+    matches!(snapshot.rates, Answer::Off { .. }).then(|| DoctorFinding {
         standing: CheckState::Off,
         what: "off: the rates of HTTP 409 and 422. To turn them on, add [responses] with file \
              = \"PATH\", the path of your access log"
@@ -56,21 +66,26 @@ pub(super) fn how_to_turn_on(snapshot: &Snapshot) -> Option<Finding> {
     })
 }
 
-/// Removes the notes that the queries for a table of responses are off, as another source is used.
-pub(super) fn drop_table_notes(facts: &mut ServerFacts) {
-    const OF_TABLE: [&str; 3] = ["get_rates", "get_rates_start", "get_offenders"];
-    facts
-        .off
-        .retain(|off| off.lack != DisabledReason::Off || !OF_TABLE.contains(&off.query.as_str()));
+/// Removes the notes that the queries on a table of HTTP responses are off, because the response counts come from
+/// another source.
+pub(super) fn drop_response_table_off_notes(facts: &mut DatabaseServerInfo) {
+    const RESPONSE_TABLE_QUERIES: [&str; 3] = ["get_rates", "get_rates_start", "get_offenders"];
+    facts.off.retain(|off| {
+        off.lack != QueryDisabledReason::Off
+            || !RESPONSE_TABLE_QUERIES.contains(&off.query.as_str())
+    });
 }
 
-fn summary(source: &Source, counts: &Counts) -> String {
+fn describe_response_count_source(
+    source: &ResponseCountSource,
+    counts: &HttpResponseCounts,
+) -> String {
     let mut text = format!("responses: from {}", source.name());
-    if matches!(source, Source::Prometheus { .. }) {
+    if matches!(source, ResponseCountSource::Prometheus { .. }) {
         text += " (GET /api/v1/query_range only)";
     }
-    if let Some(recent) = counts.rates.recent(clock::now().0) {
-        text = format!("{text}; {}", describe(recent));
+    if let Some(recent) = counts.rates.recent_counts(clock::now().0) {
+        text = format!("{text}; {}", describe_recent_counts(recent));
     }
     match counts.rates.origin.as_ref().and_then(|origin| origin.lines) {
         Some(lines) => format!(
@@ -82,8 +97,8 @@ fn summary(source: &Source, counts: &Counts) -> String {
     }
 }
 
-fn cleartext_note(source: &Source) -> Option<String> {
-    let Source::Prometheus {
+fn unencrypted_token_warning(source: &ResponseCountSource) -> Option<String> {
+    let ResponseCountSource::Prometheus {
         query,
         token_variable: Some(variable),
     } = source

@@ -3,25 +3,26 @@
 use std::path::Path;
 
 use super::*;
-use crate::cli::args::Common;
-use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
+use crate::cli::args::CommonArgs;
+use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::time::{Now, Seconds};
 
-fn settings(text: &str) -> Settings {
-    let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
-    Settings::resolve(&Common::default().overrides(), config, &|name| {
+fn settings_from_toml(text: &str) -> Settings {
+    let config =
+        config::parse_config(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
+    Settings::resolve(&CommonArgs::default().config_overrides(), config, &|name| {
         (name == "USER").then(|| "ada".to_owned())
     })
     .unwrap()
 }
 
-const PROD: &str = "[environments.prod]\nkind = \"production\"\n";
+const PRODUCTION_CONFIG: &str = "[environments.prod]\nkind = \"production\"\n";
 
-fn facts() -> ServerFacts {
-    ServerFacts {
+fn healthy_server_facts() -> DatabaseServerInfo {
+    DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
@@ -41,8 +42,8 @@ fn facts() -> ServerFacts {
 }
 
 #[track_caller]
-fn one(findings: &[Finding], part: &str) -> CheckState {
-    let found: Vec<&Finding> = findings
+fn state_of_matching_finding(findings: &[DoctorFinding], part: &str) -> CheckState {
+    let found: Vec<&DoctorFinding> = findings
         .iter()
         .filter(|finding| finding.what.contains(part))
         .collect();
@@ -58,19 +59,22 @@ fn one(findings: &[Finding], part: &str) -> CheckState {
 }
 
 #[test]
-fn a_healthy_place_is_all_ok() {
-    let all = database::facts(&facts(), &settings(PROD));
+fn healthy_database_passes_all_checks() {
+    let all = database::check_database_server_setup(
+        &healthy_server_facts(),
+        &settings_from_toml(PRODUCTION_CONFIG),
+    );
     assert!(
         all.iter()
             .all(|finding| finding.standing == CheckState::Good),
         "{all:?}"
     );
-    assert_eq!(code(&all), ExitCode::Ok);
+    assert_eq!(exit_code(&all), ExitCode::Ok);
 }
 
 #[test]
-fn rights_environments_and_panels_are_told_apart() {
-    let mut odd = facts();
+fn each_problem_gets_its_own_finding() {
+    let mut odd = healthy_server_facts();
     odd.excess_rights = Answer::known(
         (0..9).map(|n| format!("INSERT on t{n}")).collect(),
         clock::now().0,
@@ -86,59 +90,75 @@ fn rights_environments_and_panels_are_told_apart() {
         .map(|query| DisabledQuery {
             query: query.into(),
             why: "no right".into(),
-            lack: DisabledReason::Failed,
+            lack: QueryDisabledReason::Failed,
         })
         .into();
-    let all = database::facts(&odd, &settings(PROD));
-    assert_eq!(one(&all, "and 4 more"), CheckState::Wrong);
-    assert_eq!(one(&all, "actions: not possible"), CheckState::Wrong);
+    let all = database::check_database_server_setup(&odd, &settings_from_toml(PRODUCTION_CONFIG));
     assert_eq!(
-        one(
+        state_of_matching_finding(&all, "and 4 more"),
+        CheckState::Wrong
+    );
+    assert_eq!(
+        state_of_matching_finding(&all, "actions: not possible"),
+        CheckState::Wrong
+    );
+    assert_eq!(
+        state_of_matching_finding(
             &all,
             "the database says prod (STAGING), but the configuration says prod (PROD)"
         ),
         CheckState::Wrong
     );
     assert_eq!(
-        one(&all, "failed for the audit log, stored look-ups: no right"),
+        state_of_matching_finding(&all, "failed for the audit log, stored look-ups: no right"),
         CheckState::NotKnown
     );
     assert_eq!(
-        code(&all),
+        exit_code(&all),
         ExitCode::Finding,
         "a failed check takes precedence"
     );
     odd.excess_rights = Answer::not_known("permission denied");
     odd.environment = None;
-    let all = database::facts(&odd, &settings(""));
-    assert_eq!(one(&all, "rights: not known"), CheckState::NotKnown);
-    assert_eq!(one(&all, "no environment name"), CheckState::NotKnown);
+    let all = database::check_database_server_setup(&odd, &settings_from_toml(""));
+    assert_eq!(
+        state_of_matching_finding(&all, "rights: not known"),
+        CheckState::NotKnown
+    );
+    assert_eq!(
+        state_of_matching_finding(&all, "no environment name"),
+        CheckState::NotKnown
+    );
 }
 
 #[test]
 fn what_could_not_be_determined_is_not_ok() {
     assert_eq!(
-        code(&[Finding::good("a"), Finding::not_known("b", "c")]),
+        exit_code(&[
+            DoctorFinding::check_passed("a"),
+            DoctorFinding::not_known("b", "c")
+        ]),
         ExitCode::NotKnown
     );
 }
 
 #[test]
-fn clocks_and_indexes_have_their_fix() {
+fn checks_clock_skew_and_indexes() {
     let here = clock::now();
     let apart = |seconds: u64| {
-        database::clock(Seconds(seconds).after(here.0), Now(here.0), Seconds(120)).standing
+        database::check_clock_skew(Seconds(seconds).after(here.0), Now(here.0), Seconds(120))
+            .standing
     };
     assert_eq!(
         (apart(5), apart(600)),
         (CheckState::Good, CheckState::Wrong)
     );
     assert_eq!(
-        database::indexes(Ok(Vec::new()))[0].standing,
+        database::report_missing_indexes(Ok(Vec::new()))[0].standing,
         CheckState::Good
     );
     assert_eq!(
-        database::indexes(Err(StoreError::Unreachable {
+        database::report_missing_indexes(Err(StoreError::Unreachable {
             why: "gone".to_owned()
         }))[0]
             .standing,
@@ -147,7 +167,7 @@ fn clocks_and_indexes_have_their_fix() {
 }
 
 #[tokio::test]
-async fn providers_are_opened_and_their_secrets_missed() {
+async fn reports_provider_setup_problems() {
     let closed = std::net::TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
@@ -155,24 +175,30 @@ async fn providers_are_opened_and_their_secrets_missed() {
     let text = &format!(
         "[providers.stripe]\nbase_url = 'http://{closed}'\n[providers.lab]\n[providers.x]\nadapter = 'lab'\nbase_url = 'http://{closed}'\n"
     );
-    let found = providers::findings(&settings(text), None, &|name| {
+    let found = providers::check_providers(&settings_from_toml(text), None, &|name| {
         (name == "UNSTUCK_STRIPE_KEY").then(|| "sk_live_hunter2".to_owned())
     })
     .await;
-    assert_eq!(one(&found, "begins with sk_live_"), CheckState::Wrong);
-    assert_eq!(one(&found, "lab has no address"), CheckState::Wrong);
     assert_eq!(
-        one(&found, "provider x: supports look-ups"),
+        state_of_matching_finding(&found, "begins with sk_live_"),
+        CheckState::Wrong
+    );
+    assert_eq!(
+        state_of_matching_finding(&found, "lab has no address"),
+        CheckState::Wrong
+    );
+    assert_eq!(
+        state_of_matching_finding(&found, "provider x: supports look-ups"),
         CheckState::Good
     );
     assert_eq!(
-        one(&found, "provider x: cannot list by time"),
+        state_of_matching_finding(&found, "provider x: cannot list by time"),
         CheckState::Wrong
     );
     assert!(!format!("{found:?}").contains("hunter2"));
     assert_eq!(
-        one(
-            &providers::findings(&settings(""), None, &|_| None).await,
+        state_of_matching_finding(
+            &providers::check_providers(&settings_from_toml(""), None, &|_| None).await,
             "none is configured"
         ),
         CheckState::Wrong

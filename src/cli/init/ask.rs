@@ -4,34 +4,36 @@
 mod finish;
 mod recovery;
 
-pub use finish::{late_worker, turn_on_finish, unknown_values};
-pub use recovery::provider_key;
+pub use finish::{
+    ask_for_unknown_column_values, ask_for_worker_lifetime, ask_to_enable_resume_writes,
+};
+pub use recovery::ask_for_provider_key;
 
 use std::io::BufRead;
 
-use discover::{Certainty, Discovery, Entry, Relation, STRIPE, Table};
-use mapping::Source;
+use discover::{Certainty, Discovery, ProposedFieldMapping, ProposedTableMapping, STRIPE, Table};
+use mapping::ColumnRoleSource;
 
-use super::show::text;
+use super::show::format_mapped_field_source;
 use crate::cli::out::Out;
 use payments::environment::Environment;
 use toml_edit::Value;
 
 /// The source of the user's answers. At the end of the input, the remaining proposals are kept as
 /// unconfirmed.
-pub struct Answers<'a> {
+pub struct AnswerReader<'a> {
     pub input: &'a mut dyn BufRead,
 }
 
-impl Answers<'_> {
-    /// Reads one answer. An empty line accepts the proposal in brackets.
+impl AnswerReader<'_> {
+    /// Prints a question and reads the user's answer. An empty line accepts the default, which is shown in brackets.
     pub(super) fn ask(
         &mut self,
         question: &str,
         proposed: &str,
         out: &mut Out<'_>,
     ) -> Option<String> {
-        out.line(&format!("{question} [{proposed}]"));
+        out.print_line(&format!("{question} [{proposed}]"));
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
         let reply = line.trim();
@@ -46,12 +48,12 @@ impl Answers<'_> {
 
     /// Asks a question whose proposed answer is yes.
     fn confirm(&mut self, question: &str, out: &mut Out<'_>) -> Option<bool> {
-        let reply = self.choose(question, "yes", &["yes", "y", "no", "n"], out)?;
+        let reply = self.ask_choice(question, "yes", &["yes", "y", "no", "n"], out)?;
         Some(reply.starts_with('y'))
     }
 
     /// Repeats the question until the answer is one of `known`.
-    pub(super) fn choose(
+    pub(super) fn ask_choice(
         &mut self,
         question: &str,
         proposed: &str,
@@ -60,10 +62,11 @@ impl Answers<'_> {
     ) -> Option<String> {
         loop {
             let reply = self.ask(question, proposed, out)?;
-            if reply == proposed || reply == NONE || known.contains(&reply.as_str()) {
+            if reply == proposed || reply == USER_INPUT_FOR_NONE || known.contains(&reply.as_str())
+            {
                 return Some(reply);
             }
-            out.line(&format!(
+            out.print_line(&format!(
                 "  {reply} is not one of the choices: {}",
                 known.join(", ")
             ));
@@ -71,11 +74,11 @@ impl Answers<'_> {
     }
 }
 
-/// The answer for "there is none".
-const NONE: &str = "-";
+/// The text that the user types to answer "there is none".
+const USER_INPUT_FOR_NONE: &str = "-";
 
-/// The question for each role.
-const QUESTIONS: &[(&str, &str)] = &[
+/// The questions that ask which column holds each field of the table mapping.
+const COLUMN_MAPPING_QUESTIONS: &[(&str, &str)] = &[
     (
         "order_id",
         "Which column holds the id of the order that the payment is for?",
@@ -110,7 +113,7 @@ const QUESTIONS: &[(&str, &str)] = &[
     ),
 ];
 
-const STATES: &[&str] = &[
+const PAYMENT_STATE_CHOICES: &[&str] = &[
     "created",
     "open",
     "unknown",
@@ -119,21 +122,25 @@ const STATES: &[&str] = &[
     "failed",
 ];
 
-/// Asks about every uncertain proposal, and replaces it with the answer.
-pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let has_currency = found.currency().is_some();
+/// Asks the user about every uncertain guess in the proposed table mapping, and replaces the guess with the answer.
+pub fn ask_about_uncertain_guesses(
+    found: &mut Discovery,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let has_currency = found.currency_source().is_some();
     let tables = &found.tables;
     if let Some(payments) = &mut found.proposal.payments {
-        columns(payments, tables, answers, out);
+        ask_for_uncertain_columns(payments, tables, answers, out);
         if !has_currency {
-            currency(payments, answers, out);
+            ask_for_currency(payments, answers, out);
         }
-        words(payments, answers, out);
+        ask_for_status_meanings(payments, answers, out);
     }
     if let Some(records) = &mut found.proposal.records
         && records.certainty == Certainty::Unsure
     {
-        let key = records.column("key").unwrap_or(NONE);
+        let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
         let question = format!(
             "Are idempotency keys stored in table {}, column {key}?",
             records.from
@@ -141,23 +148,23 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
         match answers.ask(&question, "yes", out).as_deref() {
             Some("yes" | "y") => records.certainty = Certainty::Sure,
             Some(_) => {
-                found.proposal.remove_link();
+                found.proposal.remove_idempotency_link();
                 found.proposal.records = None;
             }
             None => {}
         }
     }
     if let Some(records) = &mut found.proposal.records {
-        columns(records, tables, answers, out);
+        ask_for_uncertain_columns(records, tables, answers, out);
     }
-    recovery::all(&mut found.proposal, answers, out);
+    recovery::ask_recovery_questions(&mut found.proposal, answers, out);
 }
 
 /// Asks which table holds the payments, if that is uncertain. The caller must then propose the
 /// mapping again.
-pub fn payments_table(
+pub fn ask_for_payments_table(
     found: &mut Discovery,
-    answers: &mut Answers<'_>,
+    answers: &mut AnswerReader<'_>,
     out: &mut Out<'_>,
 ) -> Option<String> {
     let payments = found
@@ -170,24 +177,24 @@ pub fn payments_table(
         .iter()
         .map(|table| table.written.as_str())
         .collect();
-    let chosen = answers.choose(
+    let chosen = answers.ask_choice(
         "Which table holds the payments?",
         &payments.from,
         &known,
         out,
     )?;
-    if chosen == NONE {
-        found.proposal.remove_link();
+    if chosen == USER_INPUT_FOR_NONE {
+        found.proposal.remove_idempotency_link();
         found.proposal.payments = None;
         return None;
     }
     Some(chosen)
 }
 
-fn columns(
-    relation: &mut Relation,
+fn ask_for_uncertain_columns(
+    relation: &mut ProposedTableMapping,
     tables: &[Table],
-    answers: &mut Answers<'_>,
+    answers: &mut AnswerReader<'_>,
     out: &mut Out<'_>,
 ) {
     let table = tables.iter().find(|table| table.written == relation.from);
@@ -196,7 +203,7 @@ fn columns(
         .flat_map(|table| &table.columns)
         .map(|column| column.name.as_str())
         .collect();
-    for (role, question) in QUESTIONS {
+    for (role, question) in COLUMN_MAPPING_QUESTIONS {
         let Some(entry) = relation
             .entries
             .iter_mut()
@@ -212,12 +219,21 @@ fn columns(
             "order_paid" => &["once", "several"],
             _ => known.as_slice(),
         };
-        match answers.choose(question, &text(&entry.source), known, out) {
-            Some(none) if none == NONE => relation.entries.retain(|entry| entry.role != *role),
-            Some(same) if same == text(&entry.source) => entry.certainty = Certainty::Sure,
+        match answers.ask_choice(
+            question,
+            &format_mapped_field_source(&entry.source),
+            known,
+            out,
+        ) {
+            Some(none) if none == USER_INPUT_FOR_NONE => {
+                relation.entries.retain(|entry| entry.role != *role);
+            }
+            Some(same) if same == format_mapped_field_source(&entry.source) => {
+                entry.certainty = Certainty::Sure;
+            }
             Some(column) => {
-                *entry = Entry {
-                    source: Source::One(column),
+                *entry = ProposedFieldMapping {
+                    source: ColumnRoleSource::One(column),
                     certainty: Certainty::Sure,
                     ..entry.clone()
                 }
@@ -228,32 +244,43 @@ fn columns(
 }
 
 /// Asks for the currency if no column holds it. It then applies to every row.
-fn currency(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+fn ask_for_currency(
+    payments: &mut ProposedTableMapping,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
     if payments.get("currency").is_some() || payments.get("amount").is_none() {
         return;
     }
     let question =
         "No column holds the currency. Which currency are the amounts in (for example, EUR)?";
     let reply = answers
-        .ask(question, NONE, out)
+        .ask(question, USER_INPUT_FOR_NONE, out)
         .map(|code| code.to_uppercase());
     if let Some(code) =
         reply.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase()))
     {
-        payments.entries.push(Entry {
+        payments.entries.push(ProposedFieldMapping {
             role: "currency",
-            source: Source::Value(code),
+            source: ColumnRoleSource::Value(code),
             certainty: Certainty::Sure,
         });
     }
 }
 
 /// Asks for the meaning of each status value that was not recognised.
-fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+fn ask_for_status_meanings(
+    payments: &mut ProposedTableMapping,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
     for word in std::mem::take(&mut payments.unnamed) {
-        let question = format!("What does the status {word} mean: {}?", STATES.join(", "));
-        let reply = answers.choose(&question, NONE, STATES, out);
-        let Some(state) = STATES
+        let question = format!(
+            "What does the status {word} mean: {}?",
+            PAYMENT_STATE_CHOICES.join(", ")
+        );
+        let reply = answers.ask_choice(&question, USER_INPUT_FOR_NONE, PAYMENT_STATE_CHOICES, out);
+        let Some(state) = PAYMENT_STATE_CHOICES
             .iter()
             .find(|state| Some(**state) == reply.as_deref())
         else {
@@ -265,13 +292,13 @@ fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
             .iter_mut()
             .find(|entry| entry.role == *state)
         {
-            Some(Entry {
-                source: Source::Many(words),
+            Some(ProposedFieldMapping {
+                source: ColumnRoleSource::Many(words),
                 ..
             }) => words.push(word),
-            _ => payments.entries.push(Entry {
+            _ => payments.entries.push(ProposedFieldMapping {
                 role: state,
-                source: Source::Many(vec![word]),
+                source: ColumnRoleSource::Many(vec![word]),
                 certainty: Certainty::Sure,
             }),
         }
@@ -279,29 +306,31 @@ fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
 }
 
 /// Asks which kind of environment the database is.
-pub fn environment(
+pub fn ask_for_environment_kind(
     proposed: Environment,
-    answers: &mut Answers<'_>,
+    answers: &mut AnswerReader<'_>,
     out: &mut Out<'_>,
 ) -> Environment {
     let question = "Is this database production, staging or development?";
     let kinds = ["production", "staging", "development"];
-    let answer = answers.choose(question, proposed.kind.as_str(), &kinds, out);
-    answer
-        .and_then(|word| word.parse().ok())
-        .map_or(proposed, discover::environment::named)
+    let answer = answers.ask_choice(question, proposed.kind.as_str(), &kinds, out);
+    answer.and_then(|word| word.parse().ok()).map_or(
+        proposed,
+        discover::environment::default_environment_for_kind,
+    )
 }
 
-/// Offers to add Stripe, and returns its section. An empty answer declines, because accepting sends requests.
-pub fn offer_stripe(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
+/// Offers to add Stripe as a provider, and returns its configuration section. An empty answer declines, because
+/// accepting sends requests.
+pub fn offer_to_add_stripe(answers: &mut AnswerReader<'_>, out: &mut Out<'_>) -> Option<String> {
     let question = "These payments seem to go to Stripe. Add it as a provider and look up five paid payments now? \
      This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
-    let answer = answers.choose(question, "no", &["yes", "y", "no", "n"], out)?;
+    let answer = answers.ask_choice(question, "no", &["yes", "y", "no", "n"], out)?;
     if !answer.starts_with('y') {
         return None;
     }
     let mut section = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n".to_owned();
-    let usual = provider::built_in(STRIPE)?.address?;
+    let usual = provider::built_in_adapter(STRIPE)?.address?;
     loop {
         let address = answers.ask("What is the base URL of the Stripe API?", &usual, out)?;
         match provider::check_address(&address) {
@@ -310,7 +339,7 @@ pub fn offer_stripe(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<Stri
                 section.extend(["base_url = ", &Value::from(address).to_string(), "\n"]);
                 return Some(section);
             }
-            Err(why) => out.line(&format!("  The address {why}.")),
+            Err(why) => out.print_line(&format!("  The address {why}.")),
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use serde_json::{Map, Value, json};
 
-use discover::{Certainty, Entry, Proposal, Relation};
-use mapping::Source;
+use discover::{Certainty, Proposal, ProposedFieldMapping, ProposedTableMapping};
+use mapping::ColumnRoleSource;
 
-/// Each JSON field, with the mapping roles that it covers.
-type Names = &'static [(&'static str, &'static [&'static str])];
+/// A list of JSON field names, each with the fields of the table mapping that it covers.
+type JsonToMappingFields = &'static [(&'static str, &'static [&'static str])];
 
-const PAYMENTS: Names = &[
+const PAYMENT_JSON_FIELDS: JsonToMappingFields = &[
     ("id", &["id"]),
     ("order", &["order_id"]),
     ("amount", &["amount"]),
@@ -24,7 +24,7 @@ const PAYMENTS: Names = &[
     ("record", &["record"]),
 ];
 
-const RECORDS: Names = &[
+const IDEMPOTENCY_RECORD_JSON_FIELDS: JsonToMappingFields = &[
     ("scope", &["scope"]),
     ("key", &["key"]),
     ("status", &["status"]),
@@ -45,26 +45,33 @@ const RECORDS: Names = &[
     ("updated", &["updated_at"]),
 ];
 
-/// Returns the whole document. `unsure` lists the fields that the user should confirm.
-pub fn document(proposal: &Proposal) -> Value {
+/// Returns the proposed table mapping as one JSON document. `unsure` lists the fields that the user should confirm.
+pub fn proposed_mapping_json(proposal: &Proposal) -> Value {
     let mut unsure = Vec::new();
-    let mut part = |name: &str, relation: &Option<Relation>, names: Names| {
-        relation.as_ref().map_or(Value::Null, |relation| {
-            one(name, relation, names, &mut unsure)
-        })
-    };
-    let payments = part("payments", &proposal.payments, PAYMENTS);
-    let records = part("records", &proposal.records, RECORDS);
+    let mut part =
+        |name: &str, relation: &Option<ProposedTableMapping>, names: JsonToMappingFields| {
+            relation.as_ref().map_or(Value::Null, |relation| {
+                mapped_table_json(name, relation, names, &mut unsure)
+            })
+        };
+    let payments = part("payments", &proposal.payments, PAYMENT_JSON_FIELDS);
+    let records = part("records", &proposal.records, IDEMPOTENCY_RECORD_JSON_FIELDS);
     json!({ "payments": payments, "records": records, "unsure": unsure })
 }
 
-fn one(name: &str, relation: &Relation, names: Names, unsure: &mut Vec<String>) -> Value {
+fn mapped_table_json(
+    name: &str,
+    relation: &ProposedTableMapping,
+    names: JsonToMappingFields,
+    unsure: &mut Vec<String>,
+) -> Value {
     let mut fields = Map::from_iter([("table".to_owned(), json!(relation.from))]);
     if relation.certainty == Certainty::Unsure {
         unsure.push(format!("{name}.table"));
     }
     for (field, roles) in names {
-        let found: Vec<&Entry> = roles.iter().filter_map(|role| relation.get(role)).collect();
+        let found: Vec<&ProposedFieldMapping> =
+            roles.iter().filter_map(|role| relation.get(role)).collect();
         // A column is uncertain whenever its table is.
         if found
             .iter()
@@ -72,26 +79,26 @@ fn one(name: &str, relation: &Relation, names: Names, unsure: &mut Vec<String>) 
         {
             unsure.push(format!("{name}.{field}"));
         }
-        fields.insert((*field).to_owned(), value(&found));
+        fields.insert((*field).to_owned(), mapped_columns_json(&found));
     }
     Value::Object(fields)
 }
 
-fn value(found: &[&Entry]) -> Value {
+fn mapped_columns_json(found: &[&ProposedFieldMapping]) -> Value {
     match found {
         [] => Value::Null,
         [only] => match &only.source {
-            Source::One(text)
-            | Source::Value(text)
-            | Source::Where(text)
-            | Source::Sql(text)
-            | Source::Template(text) => json!(text),
-            Source::Many(texts) => json!(texts),
-            Source::Parts(parts) => json!(parts),
+            ColumnRoleSource::One(text)
+            | ColumnRoleSource::Value(text)
+            | ColumnRoleSource::Where(text)
+            | ColumnRoleSource::Sql(text)
+            | ColumnRoleSource::Template(text) => json!(text),
+            ColumnRoleSource::Many(texts) => json!(texts),
+            ColumnRoleSource::Parts(parts) => json!(parts),
         },
         several => several
             .iter()
-            .flat_map(|entry| match value(&[entry]) {
+            .flat_map(|entry| match mapped_columns_json(&[entry]) {
                 Value::Array(words) => words,
                 condition @ (Value::Null
                 | Value::Bool(_)

@@ -1,19 +1,24 @@
 //! The commands that remain after `init`, with their values filled in.
 
 use crate::cli::connect;
-use crate::cli::install::INSTALL_URL;
+use crate::cli::install::INSTALL_URL_VARIABLE;
 use crate::cli::out::Out;
 use config::settings::Settings;
 use payments::environment::EnvironmentKind;
 use payments::money::Money;
-use rehearsal::history::History;
+use rehearsal::history::PaymentHistorySample;
 
-/// Prints nothing if schema `unstuck` is installed for this configuration.
-pub async fn print(settings: &Settings, history: Option<&History>, out: &mut Out<'_>) {
+/// Prints the commands that remain to be run after `init`. It prints nothing if schema `unstuck` is installed for this
+/// configuration.
+pub async fn print_next_steps(
+    settings: &Settings,
+    history: Option<&PaymentHistorySample>,
+    out: &mut Out<'_>,
+) {
     let Some((environment, store)) = settings
         .environment
         .as_ref()
-        .zip(connect::patient_store(settings).ok())
+        .zip(connect::build_store_for_command(settings).ok())
     else {
         return;
     };
@@ -23,7 +28,7 @@ pub async fn print(settings: &Settings, history: Option<&History>, out: &mut Out
     if facts.environment.is_some() && facts.read_only.is_none() {
         return;
     }
-    let suffix = store.role_suffix().await.unwrap_or_default();
+    let suffix = store.database_role_name_suffix().await.unwrap_or_default();
     let (name, kind) = (&environment.name, environment.kind.as_str());
     let owner = store
         .database_owner()
@@ -32,49 +37,58 @@ pub async fn print(settings: &Settings, history: Option<&History>, out: &mut Out
     let address = settings
         .database
         .as_ref()
-        .map(|address| address.for_user(&owner))
+        .map(|address| address.connection_string_for_user(&owner))
         .unwrap_or_default();
-    let psql = |sql: &str| format!("psql \"${INSTALL_URL}\" -c {}", shell_word(sql));
+    let psql = |sql: &str| {
+        format!(
+            "psql \"${INSTALL_URL_VARIABLE}\" -c {}",
+            quote_for_shell(sql)
+        )
+    };
     let grant = |role: &str, login: &str| psql(&format!("GRANT unstuck_{role}{suffix} TO {login}"));
-    out.line("");
-    out.line("To resume payments, the database's owner runs:");
+    out.print_line("");
+    out.print_line("To resume payments, the database's owner runs:");
     for command in [
-        format!("export {INSTALL_URL}={}", shell_word(&address)),
+        format!(
+            "export {INSTALL_URL_VARIABLE}={}",
+            quote_for_shell(&address)
+        ),
         format!("unstuck install --apply --environment {name} --kind {kind}"),
-        grant("operator", &sql_name(&facts.role)),
+        grant("operator", &quote_sql_identifier(&facts.role)),
     ] {
-        out.line(&format!("  {command}"));
+        out.print_line(&format!("  {command}"));
     }
-    out.line("For a second person who approves, and for people who only read, put in their database users:");
-    out.line(&format!("  {}", grant("approver", "APPROVER")));
-    out.line(&format!("  {}", grant("reader", "SUPPORT")));
+    out.print_line("For a second person who approves, and for people who only read, put in their database users:");
+    out.print_line(&format!("  {}", grant("approver", "APPROVER")));
+    out.print_line(&format!("  {}", grant("reader", "SUPPORT")));
     if environment.kind != EnvironmentKind::Production {
         return;
     }
-    let Some(limit) = history.and_then(approval_limit) else {
-        return out.line(
+    let Some(limit) = history.and_then(suggest_approval_limit) else {
+        return out.print_line(
             "Every resume needs approval until you set a limit, as docs/guard.md describes.",
         );
     };
     let currency = limit.currency.code();
-    out.line(&format!(
+    out.print_line(&format!(
         "Every resume needs approval until you set a limit. Nine in ten of the sampled payments are below {limit}:"
     ));
-    out.line(&format!(
+    out.print_line(&format!(
         "  {}",
         psql(&format!(
             "SELECT unstuck.set_approval_limit('{currency}', {})",
             limit.minor
         ))
     ));
-    out.line(&format!(
+    out.print_line(&format!(
         "  and add {currency} = {} under [policy.approval] in the configuration.",
         limit.minor
     ));
 }
 
-/// A round amount above nine in ten of the payments in the newest one's currency.
-fn approval_limit(history: &History) -> Option<Money> {
+/// Suggests an approval limit: a round amount that is above nine in ten of the payments in the newest payment's
+/// currency.
+fn suggest_approval_limit(history: &PaymentHistorySample) -> Option<Money> {
     let amounts = history
         .operations
         .iter()
@@ -94,7 +108,7 @@ fn approval_limit(history: &History) -> Option<Money> {
     is_code.then(|| Money::new((usual / unit + 1).saturating_mul(unit), currency.code()))
 }
 
-fn sql_name(name: &str) -> String {
+fn quote_sql_identifier(name: &str) -> String {
     let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase())
         && name
             .chars()
@@ -107,7 +121,7 @@ fn sql_name(name: &str) -> String {
 }
 
 /// Quotes a text for a POSIX shell.
-fn shell_word(text: &str) -> String {
+fn quote_for_shell(text: &str) -> String {
     if text.contains('\'') && !text.contains(['"', '$', '`', '\\', '!']) {
         format!("\"{text}\"")
     } else {

@@ -2,62 +2,72 @@
 
 use std::path::PathBuf;
 
-use crate::cli::args::{Common, InitArgs};
+use crate::cli::args::{CommonArgs, InitArgs};
 use crate::cli::out::Failure;
 use config::settings::Settings;
-use config::{Config, ConfigInputs};
+use config::{Config, ConfigSearchLocations};
 use discover::write;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
-pub struct Setup<'a> {
+pub struct InitContext<'a> {
     pub args: &'a InitArgs,
-    common: &'a Common,
-    pub variable: Variable<'a>,
+    common: &'a CommonArgs,
+    pub variable: EnvVarReader<'a>,
     pub place: PathBuf,
-    /// The file's text, if it exists.
+    /// The text of the configuration file before this run, if the file exists.
     pub before: Option<String>,
 }
 
-impl<'a> Setup<'a> {
+impl<'a> InitContext<'a> {
     pub fn new(
         args: &'a InitArgs,
-        common: &'a Common,
-        variable: Variable<'a>,
+        common: &'a CommonArgs,
+        variable: EnvVarReader<'a>,
     ) -> Result<Self, Failure> {
-        let file = config::find(common.config.as_deref(), &ConfigInputs::usual(variable));
+        let file = config::find_config_file(
+            common.config.as_deref(),
+            &ConfigSearchLocations::with_default_folders(variable),
+        );
         let existing = file.as_deref().filter(|file| file.exists());
         Ok(Self {
             args,
             common,
             variable,
-            before: existing.map(config::text_of).transpose()?,
+            before: existing.map(config::read_file_with_limits).transpose()?,
             place: file.unwrap_or_else(|| PathBuf::from("unstuck.toml")),
         })
     }
 
-    /// The text that is added to.
-    pub fn base(&self) -> String {
-        self.before.as_deref().unwrap_or(write::NEW_FILE).to_owned()
+    /// Returns the text to which `init` adds its sections: the existing configuration, or the start of a new file.
+    pub fn base_config_text(&self) -> String {
+        self.before
+            .as_deref()
+            .unwrap_or(write::NEW_FILE_HEADER)
+            .to_owned()
     }
 
-    pub fn asks_questions(&self) -> bool {
+    pub fn is_interactive(&self) -> bool {
         !self.args.yes && !self.args.print
     }
 
-    pub fn read(&self, text: &str) -> Result<Config, Failure> {
-        Ok(config::read(&self.place, text, &config::text_of)?)
+    pub fn parse_config(&self, text: &str) -> Result<Config, Failure> {
+        Ok(config::parse_config(
+            &self.place,
+            text,
+            &config::read_file_with_limits,
+        )?)
     }
 
-    pub fn settings(&self, text: &str) -> Result<Settings, Failure> {
+    pub fn resolve_settings(&self, text: &str) -> Result<Settings, Failure> {
         Ok(Settings::resolve(
-            &self.common.overrides(),
-            self.read(text)?,
+            &self.common.config_overrides(),
+            self.parse_config(text)?,
             self.variable,
         )?)
     }
 
-    pub fn unchanged(&self, why: &dyn std::fmt::Display) -> Failure {
+    pub fn nothing_changed_failure(&self, why: &dyn std::fmt::Display) -> Failure {
         let place = self.place.display();
-        Failure::finding(format!("{place}: nothing was changed: {why}"))
+        Failure::problem_or_refusal(format!("{place}: nothing was changed: {why}"))
     }
 }

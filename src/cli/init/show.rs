@@ -1,10 +1,10 @@
 //! Formats the proposal as a table for the user.
 
-use discover::{Certainty, Discovery, Orders, Proposal, Relation, STRIPE};
-use mapping::Source;
+use discover::{Certainty, Discovery, PaidOrderCounts, Proposal, ProposedTableMapping, STRIPE};
+use mapping::ColumnRoleSource;
 
-/// The rows of the table: a role of the payments, and its label.
-const PAYMENTS: &[(&str, &str)] = &[
+/// The fields of the payments table mapping that are shown to the user, each with its label.
+const PAYMENT_FIELD_LABELS: &[(&str, &str)] = &[
     ("amount", "amount"),
     ("currency", "currency"),
     ("status", "status"),
@@ -14,8 +14,8 @@ const PAYMENTS: &[(&str, &str)] = &[
     ("created_at", "created at"),
 ];
 
-/// The states of a mapping, and what they mean for the money.
-const STATES: &[(&str, &str)] = &[
+/// The payment states of a table mapping, and what each means for the money.
+const PAYMENT_STATE_MEANINGS: &[(&str, &str)] = &[
     ("created", "not sent yet"),
     ("open", "open"),
     ("unknown", "not known"),
@@ -24,44 +24,51 @@ const STATES: &[(&str, &str)] = &[
     ("failed", "failed"),
 ];
 
-/// Returns the lines of the table.
-pub fn lines(found: &Discovery) -> Vec<String> {
+/// Formats the proposed mapping as a table, and returns its lines.
+pub fn format_proposed_mapping_table(found: &Discovery) -> Vec<String> {
     let proposal = &found.proposal;
     let mut lines = Vec::new();
     if let Some(payments) = &proposal.payments {
-        lines.push(row(
+        lines.push(format_table_row(
             "payments",
             &payments.from,
-            &rows(payments),
-            sure(payments.certainty),
+            &describe_row_count(payments),
+            certainty_label(payments.certainty),
         ));
-        for (role, called) in PAYMENTS {
-            lines.extend(payment_role(found, payments, role, called));
+        for (role, called) in PAYMENT_FIELD_LABELS {
+            lines.extend(format_payment_field_line(found, payments, role, called));
         }
-        lines.extend(related(found));
+        lines.extend(payment_method_and_order_lines(found));
     }
     match &proposal.records {
-        Some(records) if proposal.key_is_on_payment() => {
+        Some(records) if proposal.is_key_on_payment_row() => {
             let key = format!("on the payment: {}", records.column("key").unwrap_or("-"));
-            lines.push(row("idempotency key", &key, "", sure(records.certainty)));
+            lines.push(format_table_row(
+                "idempotency key",
+                &key,
+                "",
+                certainty_label(records.certainty),
+            ));
         }
         Some(records) => {
-            let source = records.get("key").map(|entry| text(&entry.source));
+            let source = records
+                .get("key")
+                .map(|entry| format_mapped_field_source(&entry.source));
             let key = format!("key = {}", source.as_deref().unwrap_or("-"));
-            lines.push(row(
+            lines.push(format_table_row(
                 "idempotency keys",
                 &records.from,
                 &key,
-                sure(records.certainty),
+                certainty_label(records.certainty),
             ));
-            lines.extend(recovery(proposal, records));
+            lines.extend(recovery_column_lines(proposal, records));
         }
         None => {}
     }
     if found.orders.several > 0 {
-        let Orders { several, paid } = found.orders;
+        let PaidOrderCounts { several, paid } = found.orders;
         let count = format!("{several} of {paid} paid orders");
-        lines.push(row(
+        lines.push(format_table_row(
             "paid twice",
             &count,
             "the double-payment rule stays on",
@@ -70,23 +77,28 @@ pub fn lines(found: &Discovery) -> Vec<String> {
     }
     if let Some(outbox) = &proposal.outbox {
         let unsent = outbox.get("unsent").map_or_else(String::new, |entry| {
-            format!("unsent = {}", text(&entry.source))
+            format!("unsent = {}", format_mapped_field_source(&entry.source))
         });
-        lines.push(row("outbox", &outbox.from, &unsent, sure(outbox.certainty)));
+        lines.push(format_table_row(
+            "outbox",
+            &outbox.from,
+            &unsent,
+            certainty_label(outbox.certainty),
+        ));
     }
     lines
 }
 
-/// The rows about other payment methods and about the orders.
-fn related(found: &Discovery) -> Vec<String> {
+/// Returns the output lines that describe the other payment methods and the orders that were found.
+fn payment_method_and_order_lines(found: &Discovery) -> Vec<String> {
     let related = &found.related;
     let mut lines = Vec::new();
     let others = related
         .methods
         .as_ref()
-        .map(|methods| methods.others(STRIPE));
+        .map(|methods| methods.methods_outside_provider(STRIPE));
     if let Some(others) = others.filter(|others| related.has_stripe_ids && !others.is_empty()) {
-        lines.push(row(
+        lines.push(format_table_row(
             "  other methods",
             &others.join(", "),
             "cannot be looked up at Stripe",
@@ -98,7 +110,7 @@ fn related(found: &Discovery) -> Vec<String> {
             .code
             .as_ref()
             .map(|code| format!("order number for customers: {}", code.name));
-        lines.push(row(
+        lines.push(format_table_row(
             "orders",
             &order.table.written,
             &code.unwrap_or_default(),
@@ -107,7 +119,7 @@ fn related(found: &Discovery) -> Vec<String> {
     }
     if let Some(unpaid) = &related.unpaid_orders {
         let count = format!("{} recent orders", unpaid.count);
-        lines.push(row(
+        lines.push(format_table_row(
             "  no payment row",
             &count,
             "the unpaid ones count as open payments",
@@ -117,8 +129,8 @@ fn related(found: &Discovery) -> Vec<String> {
     lines
 }
 
-/// The rows about what resume needs from a record.
-fn recovery(proposal: &Proposal, records: &Relation) -> Vec<String> {
+/// Returns the table rows for what a resume needs from an idempotency record.
+fn recovery_column_lines(proposal: &Proposal, records: &ProposedTableMapping) -> Vec<String> {
     let roles = [
         ("lease_until", "  lease until"),
         ("locked_at", "  locked at"),
@@ -129,13 +141,21 @@ fn recovery(proposal: &Proposal, records: &Relation) -> Vec<String> {
         .into_iter()
         .filter_map(|(role, label)| {
             let entry = records.get(role)?;
-            Some(row(label, &text(&entry.source), "", sure(entry.certainty)))
+            Some(format_table_row(
+                label,
+                &format_mapped_field_source(&entry.source),
+                "",
+                certainty_label(entry.certainty),
+            ))
         })
         .collect();
     if let Some(payments) = &proposal.payments {
-        let certainty = payments.get("record").map(|entry| sure(entry.certainty));
-        let link = link(proposal).unwrap_or_else(|| "no link was found".to_owned());
-        lines.push(row(
+        let certainty = payments
+            .get("record")
+            .map(|entry| certainty_label(entry.certainty));
+        let link = describe_record_payment_join(proposal)
+            .unwrap_or_else(|| "no link was found".to_owned());
+        lines.push(format_table_row(
             "  its payment",
             &link,
             "",
@@ -145,19 +165,25 @@ fn recovery(proposal: &Proposal, records: &Relation) -> Vec<String> {
     lines
 }
 
-/// The link between record and payment as equations, with the record's side on the left.
-pub fn link(proposal: &Proposal) -> Option<String> {
+/// Describes how an idempotency record joins to its payment, as equations with the record's side on the left.
+pub fn describe_record_payment_join(proposal: &Proposal) -> Option<String> {
     let records = proposal.records.as_ref()?;
-    let Source::Parts(parts) = &proposal.payments.as_ref()?.get("record")?.source else {
+    let ColumnRoleSource::Parts(parts) = &proposal.payments.as_ref()?.get("record")?.source else {
         return None;
     };
     let equations: Option<Vec<String>> = parts
         .iter()
         .map(|(role, columns)| {
-            let on_record = text(&records.get(role)?.source);
-            let built = proposal.payments.as_ref()?.get(discover::KEY_EXPRESSION);
+            let on_record = format_mapped_field_source(&records.get(role)?.source);
+            let built = proposal
+                .payments
+                .as_ref()?
+                .get(discover::IDEMPOTENCY_KEY_SQL_FIELD);
             if let Some(built) = built.filter(|_| role == "key") {
-                return Some(format!("{on_record} = {}", text(&built.source)));
+                return Some(format!(
+                    "{on_record} = {}",
+                    format_mapped_field_source(&built.source)
+                ));
             }
             Some(format!(
                 "{on_record} = the payment's {}",
@@ -168,17 +194,17 @@ pub fn link(proposal: &Proposal) -> Option<String> {
     Some(equations?.join(" and "))
 }
 
-fn payment_role(
+fn format_payment_field_line(
     found: &Discovery,
-    payments: &Relation,
+    payments: &ProposedTableMapping,
     role: &str,
     called: &str,
 ) -> Option<String> {
     let called = format!("  {called}");
     let Some(entry) = payments.get(role) else {
-        return (role == "currency").then(|| match found.currency() {
-            Some(_) => row(&called, "in a related table", "", ""),
-            None => row(
+        return (role == "currency").then(|| match found.currency_source() {
+            Some(_) => format_table_row(&called, "in a related table", "", ""),
+            None => format_table_row(
                 &called,
                 "not in the table",
                 r#"add: currency = { value = "EUR" }"#,
@@ -187,21 +213,21 @@ fn payment_role(
         });
     };
     let more = match role {
-        "amount" => amount(found, payments),
-        "status" => states(payments),
+        "amount" => describe_amount_column(found, payments),
+        "status" => describe_status_values(payments),
         _ => String::new(),
     };
-    Some(row(
+    Some(format_table_row(
         &called,
-        &text(&entry.source),
+        &format_mapped_field_source(&entry.source),
         &more,
-        sure(entry.certainty),
+        certainty_label(entry.certainty),
     ))
 }
 
-fn amount(found: &Discovery, payments: &Relation) -> String {
+fn describe_amount_column(found: &Discovery, payments: &ProposedTableMapping) -> String {
     let column = found
-        .table(payments)
+        .table_for_mapping(payments)
         .and_then(|table| table.column(payments.column("amount")?));
     let kind = column.map_or("", |column| &column.type_name);
     let unit = if payments.column("amount_unit") == Some("minor") {
@@ -214,10 +240,13 @@ fn amount(found: &Discovery, payments: &Relation) -> String {
 
 /// Lists the status values with their meanings, such as `PROCESSING open · SUCCESS paid`, and those
 /// that were not recognised.
-fn states(payments: &Relation) -> String {
-    let named = STATES
-        .iter()
-        .filter_map(|(role, means)| Some(format!("{} {means}", text(&payments.get(role)?.source))));
+fn describe_status_values(payments: &ProposedTableMapping) -> String {
+    let named = PAYMENT_STATE_MEANINGS.iter().filter_map(|(role, means)| {
+        Some(format!(
+            "{} {means}",
+            format_mapped_field_source(&payments.get(role)?.source)
+        ))
+    });
     let unnamed = (!payments.unnamed.is_empty())
         .then(|| format!("{}: meaning not known", payments.unnamed.join(", ")));
     let all: Vec<String> = named.chain(unnamed).collect();
@@ -228,16 +257,16 @@ fn states(payments: &Relation) -> String {
     }
 }
 
-/// Formats the source of a role as text.
-pub fn text(source: &Source) -> String {
+/// Formats what a field of the table mapping is mapped to, such as a column, a constant or a SQL expression.
+pub fn format_mapped_field_source(source: &ColumnRoleSource) -> String {
     match source {
-        Source::One(text)
-        | Source::Value(text)
-        | Source::Where(text)
-        | Source::Sql(text)
-        | Source::Template(text) => text.clone(),
-        Source::Many(texts) => texts.join(", "),
-        Source::Parts(parts) => {
+        ColumnRoleSource::One(text)
+        | ColumnRoleSource::Value(text)
+        | ColumnRoleSource::Where(text)
+        | ColumnRoleSource::Sql(text)
+        | ColumnRoleSource::Template(text) => text.clone(),
+        ColumnRoleSource::Many(texts) => texts.join(", "),
+        ColumnRoleSource::Parts(parts) => {
             let parts = parts
                 .iter()
                 .map(|(name, words)| format!("{name}: {}", words.join(", ")));
@@ -246,17 +275,17 @@ pub fn text(source: &Source) -> String {
     }
 }
 
-fn rows(relation: &Relation) -> String {
+fn describe_row_count(relation: &ProposedTableMapping) -> String {
     // The count is the planner's estimate, which does not exist before the first ANALYZE.
     if relation.rows < 0.0 {
         "rows not counted yet".to_owned()
     } else {
-        format!("about {} rows", grouped(relation.rows))
+        format!("about {} rows", format_with_thousands_commas(relation.rows))
     }
 }
 
 /// Formats a number as `1,204,331`.
-fn grouped(number: f64) -> String {
+fn format_with_thousands_commas(number: f64) -> String {
     let digits = format!("{number:.0}");
     let groups: Vec<&str> = digits
         .as_bytes()
@@ -267,14 +296,14 @@ fn grouped(number: f64) -> String {
     groups.join(",")
 }
 
-fn sure(certainty: Certainty) -> &'static str {
+fn certainty_label(certainty: Certainty) -> &'static str {
     match certainty {
         Certainty::Sure => "",
         Certainty::Unsure => "not sure",
     }
 }
 
-fn row(role: &str, place: &str, more: &str, sure: &str) -> String {
+fn format_table_row(role: &str, place: &str, more: &str, sure: &str) -> String {
     let line = format!("  {role:<17} {place:<24} {more}");
     if sure.is_empty() {
         line.trim_end().to_owned()

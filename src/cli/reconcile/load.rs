@@ -11,22 +11,24 @@ use crate::cli::out::Out;
 use monitor::store_error::StoreError;
 use payments::ids::{Operator, ProviderName};
 use settlement::error::BadReport;
-use settlement::format::Format;
-use settlement::line::{Line, Part};
+use settlement::format::SettlementReportFormat;
+use settlement::line::{Line, PartialChargeKind};
 use settlement::options::Options;
-use settlement::report::{Report, Summary, fingerprint};
+use settlement::report::{Report, Summary, file_sha256};
 use store::postgres::PgStore;
-use store::settlement::{Begun, NotSettled, Settled, Settling};
+use store::settlement::{
+    ReportLoadSession, ReportLoadStartOutcome, ReportLoadSummary, ReportStorageError,
+};
 
-/// The number of lines sent to the database at once.
-const BATCH: usize = 1_000;
+/// The number of settlement report lines that are sent to the database at once.
+const LINES_PER_BATCH: usize = 1_000;
 
 /// The time between two progress messages.
-const PROGRESS_EVERY: Duration = Duration::from_secs(5);
+const PROGRESS_MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Why a report was not loaded.
+/// The reason why a settlement report was not loaded.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum NotLoaded {
+pub(super) enum ReportLoadError {
     #[error(transparent)]
     Report(#[from] BadReport),
     #[error(transparent)]
@@ -35,30 +37,30 @@ pub(super) enum NotLoaded {
     Refused(String),
 }
 
-impl From<NotSettled> for NotLoaded {
-    fn from(why: NotSettled) -> Self {
+impl From<ReportStorageError> for ReportLoadError {
+    fn from(why: ReportStorageError) -> Self {
         match why {
-            NotSettled::Store(why) => Self::Store(why),
-            NotSettled::Refused(why) => Self::Refused(why),
+            ReportStorageError::Store(why) => Self::Store(why),
+            ReportStorageError::Refused(why) => Self::Refused(why),
         }
     }
 }
 
-impl From<JoinError> for NotLoaded {
+impl From<JoinError> for ReportLoadError {
     fn from(_: JoinError) -> Self {
         Self::Refused("reading the file failed. Download it again".to_owned())
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Progress {
+enum ReportLoadProgress {
     Checking,
     Sent { lines: usize },
     Comparing { lines: usize },
     LoadedBefore,
 }
 
-impl std::fmt::Display for Progress {
+impl std::fmt::Display for ReportLoadProgress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Checking => write!(f, "checking the file …"),
@@ -73,81 +75,89 @@ impl std::fmt::Display for Progress {
     }
 }
 
-/// What all files of one command have in common.
-pub(super) struct Loader {
+/// Loads settlement reports, with the connection and the options that all files of one command share.
+pub(super) struct SettlementReportLoader {
     pub store: PgStore,
     pub operator: Operator,
     pub provider: ProviderName,
-    pub format: &'static Format,
+    pub format: &'static SettlementReportFormat,
     pub options: Options,
 }
 
-impl Loader {
-    pub(super) async fn load(&self, file: &Path, out: &mut Out<'_>) -> Result<Settled, NotLoaded> {
-        let (progress, latest) = watch::channel(Progress::Checking);
-        let mut tell = || out.error(&format!("{}: {}", file.display(), *latest.borrow()));
-        let mut loading = Box::pin(self.send(file, &progress));
+impl SettlementReportLoader {
+    pub(super) async fn load(
+        &self,
+        file: &Path,
+        out: &mut Out<'_>,
+    ) -> Result<ReportLoadSummary, ReportLoadError> {
+        let (progress, latest) = watch::channel(ReportLoadProgress::Checking);
+        let mut tell = || out.print_error(&format!("{}: {}", file.display(), *latest.borrow()));
+        let mut loading = Box::pin(self.stream_to_database(file, &progress));
         loop {
-            let Ok(result) = tokio::time::timeout(PROGRESS_EVERY, &mut loading).await else {
+            let Ok(result) = tokio::time::timeout(PROGRESS_MESSAGE_INTERVAL, &mut loading).await
+            else {
                 tell();
                 continue;
             };
-            if *latest.borrow() == Progress::LoadedBefore {
+            if *latest.borrow() == ReportLoadProgress::LoadedBefore {
                 tell();
             }
             return result;
         }
     }
 
-    async fn send(
+    async fn stream_to_database(
         &self,
         file: &Path,
-        progress: &watch::Sender<Progress>,
-    ) -> Result<Settled, NotLoaded> {
+        progress: &watch::Sender<ReportLoadProgress>,
+    ) -> Result<ReportLoadSummary, ReportLoadError> {
         let (path, format, options) = (file.to_owned(), self.format, self.options.clone());
         let open = move || {
-            Ok::<_, BadReport>((Report::open(&path, format, &options)?, fingerprint(&path)?))
+            Ok::<_, BadReport>((Report::open(&path, format, &options)?, file_sha256(&path)?))
         };
         let (report, hash) = spawn_blocking(open).await??;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
-        let mut settling = Settling::open(&self.store, self.operator.clone()).await?;
-        let load = match settling.begin(&self.provider, &name, &hash).await? {
-            Begun::Loading(load) => load,
-            Begun::LoadedBefore(settled) => {
-                progress.send_replace(Progress::LoadedBefore);
+        let mut settling = ReportLoadSession::open(&self.store, self.operator.clone()).await?;
+        let load = match settling.begin_load(&self.provider, &name, &hash).await? {
+            ReportLoadStartOutcome::Loading(load) => load,
+            ReportLoadStartOutcome::LoadedBefore(settled) => {
+                progress.send_replace(ReportLoadProgress::LoadedBefore);
                 return Ok(*settled);
             }
         };
         // A separate thread reads the file, at most one batch ahead of the database.
         let (sender, mut batches) = mpsc::channel(1);
-        let reading = spawn_blocking(move || read_in_batches(&report, &sender));
+        let reading = spawn_blocking(move || read_report_lines_in_batches(&report, &sender));
         let mut lines = 0;
         while let Some(batch) = batches.recv().await {
             lines += batch.len();
-            settling.rows(load, batch).await?;
-            progress.send_replace(Progress::Sent { lines });
+            settling.stage_report_lines(load, batch).await?;
+            progress.send_replace(ReportLoadProgress::Sent { lines });
         }
         let summary = reading.await??;
-        progress.send_replace(Progress::Comparing { lines });
+        progress.send_replace(ReportLoadProgress::Comparing { lines });
         let settled = settling
-            .finish(load, summary.lines, summary.stated.as_ref())
+            .finish_load(load, summary.lines, summary.stated.as_ref())
             .await?;
         settling.close().await;
         Ok(settled)
     }
 }
 
-fn read_in_batches(report: &Report, to: &mpsc::Sender<Vec<Value>>) -> Result<Summary, BadReport> {
+fn read_report_lines_in_batches(
+    report: &Report,
+    to: &mpsc::Sender<Vec<Value>>,
+) -> Result<Summary, BadReport> {
     let send = |batch| {
         to.blocking_send(batch).map_err(|_| {
             let why = "the database stopped accepting lines";
             BadReport::Unreadable(std::io::Error::new(std::io::ErrorKind::BrokenPipe, why))
         })
     };
-    let mut batch = Vec::with_capacity(BATCH);
-    let summary = report.read(&mut |number, line| {
-        batch.push(as_row(number, &line));
-        if batch.len() == BATCH {
+    let mut batch = Vec::with_capacity(LINES_PER_BATCH);
+    let summary = report.read_lines(&mut |number, line| {
+        batch.push(report_line_json(number, &line));
+        if batch.len() == LINES_PER_BATCH {
             send(std::mem::take(&mut batch))?;
         }
         Ok(())
@@ -158,7 +168,7 @@ fn read_in_batches(report: &Report, to: &mpsc::Sender<Vec<Value>>) -> Result<Sum
     Ok(summary)
 }
 
-fn as_row(number: u64, line: &Line) -> Value {
+fn report_line_json(number: u64, line: &Line) -> Value {
     json!({
         "line": number,
         "kind": line.kind.as_str(),
@@ -166,7 +176,7 @@ fn as_row(number: u64, line: &Line) -> Value {
         "aliases": line.aliases,
         "order": line.order,
         "movement": line.movement,
-        "part": line.part.map(Part::as_str),
+        "part": line.part.map(PartialChargeKind::as_str),
         "amount": line.money.minor,
         "currency": line.money.currency,
         "at": line.at,

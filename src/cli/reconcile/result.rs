@@ -7,41 +7,41 @@ use serde_json::json;
 use crate::cli::args::ReconcileArgs;
 use crate::cli::out::{ExitCode, Out};
 use payments::money::Totals;
-use payments::time::stamp;
-use settlement::format::Format;
-use store::settlement::Settled;
+use payments::time::format_timestamp;
+use settlement::format::SettlementReportFormat;
+use store::settlement::ReportLoadSummary;
 
-pub(super) fn print(
+pub(super) fn print_reconciliation_result(
     file: &Path,
-    settled: &Settled,
-    format: &Format,
+    settled: &ReportLoadSummary,
+    format: &SettlementReportFormat,
     args: &ReconcileArgs,
     out: &mut Out<'_>,
 ) -> ExitCode {
     let report = &settled.report;
     if args.json {
-        out.json(&json!({
+        out.print_json(&json!({
             "file": file.display().to_string(), "hash": report.hash, "provider": report.provider,
             "lines": report.lines, "matched": report.matched, "breaks": settled.breaks,
             "ours": report.ours, "theirs": report.theirs, "stated": report.stated,
-            "compared": settled.compared(), "not_compared": settled.not_compared(),
+            "compared": settled.compared_line_count(), "not_compared": settled.uncompared_charge_count(),
             "skipped": settled.skipped, "without_time": settled.without_time,
             "from": report.from, "to": report.to,
         }));
     } else {
-        print_text(file, settled, out);
+        print_reconciliation_as_text(file, settled, out);
     }
     for name in &settled.other_names {
-        out.error(&format!(
+        out.print_error(&format!(
             "{}: this file is also loaded under the name {name}. If that was a mistake, run \
              unstuck reconcile --withdraw {} --name {name} --act --reason TEXT.",
             file.display(),
             report.hash.get(..12).unwrap_or(&report.hash),
         ));
     }
-    let warnings = warnings(settled, format);
+    let warnings = inconclusive_report_warnings(settled, format);
     for warning in &warnings {
-        out.error(&format!("{}: {warning}", file.display()));
+        out.print_error(&format!("{}: {warning}", file.display()));
     }
     if settled.breaks.is_empty() && warnings.is_empty() {
         ExitCode::Ok
@@ -50,20 +50,20 @@ pub(super) fn print(
     }
 }
 
-fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
+fn print_reconciliation_as_text(file: &Path, settled: &ReportLoadSummary, out: &mut Out<'_>) {
     let report = &settled.report;
     if report.lines == 0 {
-        return out.line(&format!("{}: no lines.", file.display()));
+        return out.print_line(&format!("{}: no lines.", file.display()));
     }
-    out.line(&format!(
+    out.print_line(&format!(
         "{}: {} lines, {} compared, {} breaks.",
         file.display(),
         report.lines,
-        settled.compared(),
+        settled.compared_line_count(),
         settled.breaks.values().sum::<u64>()
     ));
     for (kind, count) in &settled.breaks {
-        out.line(&format!("  {count:>8}  {kind}"));
+        out.print_line(&format!("  {count:>8}  {kind}"));
     }
     let skipped = settled
         .skipped
@@ -71,7 +71,7 @@ fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
         .map(|(kind, count)| format!("{count} of type {kind}"));
     let skipped: Vec<String> = skipped.collect();
     if !skipped.is_empty() {
-        out.line(&format!(
+        out.print_line(&format!(
             "  not compared: {}. Only charges are compared with payments.",
             skipped.join(", ")
         ));
@@ -83,26 +83,30 @@ fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
             totals.to_string()
         }
     };
-    out.line(&format!(
+    out.print_line(&format!(
         "  charges: {} in the report; the matching payments in our database total {}.",
         sum(&report.theirs),
         sum(&report.ours)
     ));
     if let Some((from, to)) = report.from.zip(report.to) {
-        out.line(&format!(
+        out.print_line(&format!(
             "  period: our payments from {} to {} were expected in it.",
-            stamp(from),
-            stamp(to)
+            format_timestamp(from),
+            format_timestamp(to)
         ));
     }
-    out.line(&match &report.stated {
+    out.print_line(&match &report.stated {
         Some(stated) => format!("  totals: {stated}, as the report states"),
         None => "  totals: not stated by the provider".to_owned(),
     });
 }
 
-/// Returns the reasons why a report without breaks would not prove agreement.
-fn warnings(settled: &Settled, format: &Format) -> Vec<String> {
+/// Returns the reasons why a settlement report without mismatches would still not prove that it agrees with our
+/// payments.
+fn inconclusive_report_warnings(
+    settled: &ReportLoadSummary,
+    format: &SettlementReportFormat,
+) -> Vec<String> {
     let mut warnings = Vec::new();
     if settled.report.lines == 0 {
         warnings.push(
@@ -111,11 +115,11 @@ fn warnings(settled: &Settled, format: &Format) -> Vec<String> {
                 .to_owned(),
         );
     }
-    if settled.not_compared() > 0 {
+    if settled.uncompared_charge_count() > 0 {
         warnings.push(format!(
             "NOT KNOWN whether {} of its charges are ours. They have no provider id, and no \
              payment in our database has their order and amount. To compare them, download {}.",
-            settled.not_compared(),
+            settled.uncompared_charge_count(),
             format.wanted
         ));
     }

@@ -8,9 +8,9 @@ use crate::cli::args::ReconcileArgs;
 use crate::cli::connect;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
-use console::world::Acting;
-use settlement::report::fingerprint;
-use store::settlement::{NotSettled, Settling, Withdrawal};
+use console::world::WriteMode;
+use settlement::report::file_sha256;
+use store::settlement::{ReportLoadSession, ReportStorageError, ReportWithdrawalRequest};
 
 pub(super) async fn run(
     report: &str,
@@ -19,35 +19,37 @@ pub(super) async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     // A withdrawn report no longer stops a refunded payment from being marked as paid.
-    if settings.acting == Acting::Off {
-        return Err(Failure::finding(
+    if settings.acting == WriteMode::Off {
+        return Err(Failure::problem_or_refusal(
             "Nothing was changed. Withdrawing a report needs --act.",
         ));
     }
     // A file that exists is identified by its content, because several loads may have its name.
-    let hash = fingerprint(Path::new(report)).ok();
-    let withdrawal = Withdrawal {
+    let hash = file_sha256(Path::new(report)).ok();
+    let withdrawal = ReportWithdrawalRequest {
         report: hash.as_deref().unwrap_or(report),
         provider: args.name.as_deref(),
         reason: args.reason.as_deref().unwrap_or_default(),
         ticket: args.ticket.as_deref(),
     };
-    let store = connect::patient_store(settings).map_err(Failure::no_answer)?;
-    let mut settling = Settling::open(&store, settings.operator.clone())
+    let store = connect::build_store_for_command(settings).map_err(Failure::result_undetermined)?;
+    let mut settling = ReportLoadSession::open(&store, settings.operator.clone())
         .await
-        .map_err(Failure::no_answer)?;
-    let withdrawn = settling.withdraw(withdrawal).await;
+        .map_err(Failure::result_undetermined)?;
+    let withdrawn = settling.withdraw_report(withdrawal).await;
     settling.close().await;
     let withdrawn = withdrawn.map_err(|why| match why {
-        NotSettled::Refused(why) => Failure::finding(format!("Nothing was changed. {why}")),
-        NotSettled::Store(why) => Failure::no_answer(format!(
+        ReportStorageError::Refused(why) => {
+            Failure::problem_or_refusal(format!("Nothing was changed. {why}"))
+        }
+        ReportStorageError::Store(why) => Failure::result_undetermined(format!(
             "{why}. Run the command again to find out whether the report was withdrawn."
         )),
     })?;
     if args.json {
-        out.json(&json!({"withdrawn": withdrawn.what, "log": withdrawn.log}));
+        out.print_json(&json!({"withdrawn": withdrawn.what, "log": withdrawn.log}));
     } else {
-        out.line(&format!(
+        out.print_line(&format!(
             "{} The audit log has it as {}.",
             withdrawn.what, withdrawn.log
         ));

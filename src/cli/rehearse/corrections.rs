@@ -1,23 +1,34 @@
 //! Names the settings of a provider that calibration has corrected. Look-ups work with them only as
 //! long as recent paid payments show the right values.
 
-use payments::calibration::CalibrationReport;
-use payments::links::LinkColumn;
+use payments::calibration::ProviderCalibrationReport;
+use payments::links::ChargeLinkColumn;
 use provider::Adapter;
 
-/// The id that the provider's reference turned out to hold, if the configuration assumes another.
-pub fn learned_reference(adapter: &Adapter, learned: &CalibrationReport) -> Option<LinkColumn> {
-    let reference = adapter.reference_field.as_ref()?.dotted();
+/// Returns which of our ids the provider's merchant reference turned out to hold, if the configuration assumes another.
+pub fn merchant_reference_correction(
+    adapter: &Adapter,
+    learned: &ProviderCalibrationReport,
+) -> Option<ChargeLinkColumn> {
+    let reference = adapter.reference_field.as_ref()?.dotted_path();
     let (column, _) = learned
         .links
         .iter()
         .find(|(_, field)| *field == reference)?;
-    (column != LinkColumn::Payment && adapter.links.to(column.target()).is_none()).then_some(column)
+    (column != ChargeLinkColumn::Payment
+        && adapter
+            .links
+            .link_for_id_kind(column.linked_id_kind())
+            .is_none())
+    .then_some(column)
 }
 
-pub fn sentences(adapter: &Adapter, learned: &CalibrationReport) -> Vec<String> {
+pub fn describe_provider_config_fixes(
+    adapter: &Adapter,
+    learned: &ProviderCalibrationReport,
+) -> Vec<String> {
     let section = format!("[providers.{}]", adapter.name);
-    let reference = learned_reference(adapter, learned).map(|column| {
+    let reference = merchant_reference_correction(adapter, learned).map(|column| {
         format!(
             "The provider's reference holds your {column}, and not the payment's id. Add reference = \"{column}\" to {section}."
         )

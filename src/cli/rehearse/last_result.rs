@@ -9,31 +9,36 @@ use crate::cli::connect::state_directory;
 use crate::cli::out::Out;
 use config::settings::Settings;
 use engine::clock;
-use guard::plan::hash_of;
+use guard::plan::hash_plan_parts;
 use mapping::Mapping;
-use payments::live::{KeyFormat, key_text};
-use payments::time::stamp;
-use pgconnect::Variable;
+use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::time::format_timestamp;
+use pgconnect::EnvVarReader;
 use rehearsal::report::Report;
-use rehearsal::summary::{self, Standing, Summary};
+use rehearsal::summary::{self, LastRehearsalStatus, SavedRehearsalSummary};
 
-/// What the last rehearsal says about a configuration.
+/// The saved result of the last `unstuck rehearse`, which tests the configuration on finished payments.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LastResult {
-    pub standing: Standing,
-    /// The result and its age.
+pub struct LastRehearsalResult {
+    pub standing: LastRehearsalStatus,
+    /// The text that states the last rehearsal's result and its age.
     pub text: String,
-    pub summary: Option<Summary>,
+    pub summary: Option<SavedRehearsalSummary>,
 }
 
-impl LastResult {
-    /// Returns `None` for the built-in mappings, which no team has written.
-    pub fn of(settings: &Settings, variable: Variable<'_>) -> Option<Self> {
+impl LastRehearsalResult {
+    /// Loads the result of the last rehearsal of these settings. Returns `None` for the built-in table mappings, which
+    /// no team has written.
+    pub fn load_for_settings(settings: &Settings, variable: EnvVarReader<'_>) -> Option<Self> {
         settings.mapping.as_ref()?;
-        let saved = file(settings, variable).and_then(|file| fs::read(file).ok());
-        let summary: Option<Summary> = saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let (standing, text) =
-            summary::describe(summary.as_ref(), &setup_hash(settings), clock::now().0);
+        let saved = rehearsal_result_path(settings, variable).and_then(|file| fs::read(file).ok());
+        let summary: Option<SavedRehearsalSummary> =
+            saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        let (standing, text) = summary::describe_last_rehearsal(
+            summary.as_ref(),
+            &configuration_hash(settings),
+            clock::now().0,
+        );
         Some(Self {
             standing,
             text,
@@ -41,9 +46,9 @@ impl LastResult {
         })
     }
 
-    /// The result as one line, with the next step unless all payments agreed.
-    pub fn line(&self) -> String {
-        let advice = if self.standing == Standing::Agreed {
+    /// Returns the last rehearsal's result as one line, with advice to rehearse again unless all payments agreed.
+    pub fn summary_line(&self) -> String {
+        let advice = if self.standing == LastRehearsalStatus::Agreed {
             ""
         } else {
             " Run unstuck rehearse."
@@ -51,16 +56,16 @@ impl LastResult {
         format!("Rehearsal: {}.{advice}", self.text)
     }
 
-    /// The result for a console, which stays open while the result ages.
-    pub fn dated(&self) -> String {
+    /// Returns the last rehearsal's result with its date, because a console stays open while the result ages.
+    pub fn text_with_date(&self) -> String {
         let at = self
             .summary
             .as_ref()
-            .map(|one| format!(", on {}", stamp(one.at)));
+            .map(|one| format!(", on {}", format_timestamp(one.at)));
         format!("{}{}", self.text, at.unwrap_or_default())
     }
 
-    pub fn json(&self) -> serde_json::Value {
+    pub fn to_json(&self) -> serde_json::Value {
         let summary = self.summary.as_ref();
         serde_json::json!({
             "state": self.standing,
@@ -71,22 +76,23 @@ impl LastResult {
     }
 }
 
-pub fn summary(report: &Report, settings: &Settings) -> Summary {
-    Summary::new(report, setup_hash(settings), clock::now().0)
+pub fn summarise_rehearsal(report: &Report, settings: &Settings) -> SavedRehearsalSummary {
+    SavedRehearsalSummary::new(report, configuration_hash(settings), clock::now().0)
 }
 
-/// Saves a result and returns it. A result that cannot be saved is still a result, so that only warns.
-pub fn keep(
+/// Saves the result of a rehearsal and returns it. If it cannot be saved, this only prints a warning, because the
+/// result is still valid.
+pub fn save_rehearsal_result(
     report: &Report,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> Summary {
-    let summary = summary(report, settings);
-    let file = file(settings, variable)
+) -> SavedRehearsalSummary {
+    let summary = summarise_rehearsal(report, settings);
+    let file = rehearsal_result_path(settings, variable)
         .ok_or_else(|| io::Error::other("neither XDG_STATE_HOME nor HOME is set"));
-    if let Err(why) = file.and_then(|file| write(&file, &summary)) {
-        out.error(&format!(
+    if let Err(why) = file.and_then(|file| write_rehearsal_result_file(&file, &summary)) {
+        out.print_error(&format!(
             "The result was not saved, so doctor and plans will not show it ({why}). Set XDG_STATE_HOME to a \
              directory that you can write to."
         ));
@@ -94,14 +100,18 @@ pub fn keep(
     summary
 }
 
-/// Each environment of each configuration file has one result.
-fn file(settings: &Settings, variable: Variable<'_>) -> Option<PathBuf> {
+/// Returns the path of the file that holds the last rehearsal's result. Each environment of each configuration file has
+/// its own.
+fn rehearsal_result_path(settings: &Settings, variable: EnvVarReader<'_>) -> Option<PathBuf> {
     let configuration = settings
         .file
         .as_deref()
         .and_then(|file| file.canonicalize().ok())
         .unwrap_or_default();
-    let name = hash_of(&[&configuration.to_string_lossy(), settings.name()]);
+    let name = hash_plan_parts(&[
+        &configuration.to_string_lossy(),
+        settings.environment_name(),
+    ]);
     Some(
         state_directory(variable)?
             .join("rehearsals")
@@ -109,7 +119,7 @@ fn file(settings: &Settings, variable: Variable<'_>) -> Option<PathBuf> {
     )
 }
 
-fn write(file: &Path, summary: &Summary) -> io::Result<()> {
+fn write_rehearsal_result_file(file: &Path, summary: &SavedRehearsalSummary) -> io::Result<()> {
     let directory = file.parent().unwrap_or(file);
     DirBuilder::new()
         .recursive(true)
@@ -120,18 +130,21 @@ fn write(file: &Path, summary: &Summary) -> io::Result<()> {
     Ok(new.persist(file).map(drop)?)
 }
 
-/// A hash of everything that a result depends on. Comments and layout do not affect it.
-fn setup_hash(settings: &Settings) -> String {
+/// Returns a hash of all settings that a rehearsal's result depends on. Comments and layout in the configuration file
+/// do not affect it.
+fn configuration_hash(settings: &Settings) -> String {
     let mapping = settings.mapping.as_ref();
     let finish = mapping.and_then(|mapping| mapping.finish.as_ref());
-    let providers = settings
-        .providers
-        .iter()
-        .map(|adapter| key_text([adapter.name.to_string(), key_text(&adapter.definition)]));
-    hash_of(&[
-        &Mapping::identity(mapping, KeyFormat::V2),
+    let providers = settings.providers.iter().map(|adapter| {
+        join_length_prefixed([
+            adapter.name.to_string(),
+            join_length_prefixed(&adapter.definition),
+        ])
+    });
+    hash_plan_parts(&[
+        &Mapping::fingerprint_text(mapping, ReconciliationStateKeyFormat::V2),
         finish.map_or("", |finish| &finish.definition),
-        &key_text(providers),
+        &join_length_prefixed(providers),
         &settings
             .policy
             .mode

@@ -5,44 +5,44 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::ResumeArgs;
-use super::progress::{self, FEW};
-use super::report::{self, Results};
+use super::progress::{self, MAX_PAYMENTS_PRINTED_SINGLY};
+use super::report::{self, ResumeResultPrinter};
 use crate::cli::out::{CommandResult, Failure, Out};
 use config::settings::Settings;
-use console::world::Acting;
-use engine::group::Approving;
+use console::world::WriteMode;
+use engine::group::ApprovalJob;
 use engine::session::Session;
 use guard::approval::ApprovalRequest;
 use guard::plan::OperatorInput;
 use guard::plan_line::PlanLine;
-use guard::saved_plan::{PlanId, Review, StepReport, Verdict};
+use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanId, PlanStepReport};
 use payments::ids::ApprovalId;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
-/// The requests that `--approve` names.
+/// Selects the approval requests for `--approve`: all those of one resume plan, or a single one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Requests {
+pub enum ApprovalSelector {
     OfPlan(PlanId),
     One(ApprovalId),
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error("expected the id of a plan (16 hexadecimal digits) or of one approval request (ap_17)")]
-pub struct BadRequests;
+pub struct InvalidApprovalSelector;
 
-impl FromStr for Requests {
-    type Err = BadRequests;
+impl FromStr for ApprovalSelector {
+    type Err = InvalidApprovalSelector;
 
-    fn from_str(text: &str) -> Result<Self, BadRequests> {
+    fn from_str(text: &str) -> Result<Self, InvalidApprovalSelector> {
         let parsed = match text.strip_prefix("ap_") {
             Some(number) => number.parse().ok().map(ApprovalId).map(Self::One),
             None => text.parse().ok().map(Self::OfPlan),
         };
-        parsed.ok_or(BadRequests)
+        parsed.ok_or(InvalidApprovalSelector)
     }
 }
 
-impl fmt::Display for Requests {
+impl fmt::Display for ApprovalSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OfPlan(id) => id.fmt(f),
@@ -51,10 +51,10 @@ impl fmt::Display for Requests {
     }
 }
 
-impl Requests {
-    async fn read(&self, session: &Session) -> Result<Review, Failure> {
+impl ApprovalSelector {
+    async fn load_requests_to_review(&self, session: &Session) -> Result<ApprovalReview, Failure> {
         let requests = match self {
-            Self::OfPlan(id) => session.store.requests_of_plan(id).await?,
+            Self::OfPlan(id) => session.store.approval_requests_for_plan(id).await?,
             Self::One(number) => {
                 let mut all = session.store.approval_requests().await?;
                 all.retain(|request| request.number == *number);
@@ -62,52 +62,63 @@ impl Requests {
             }
         };
         if requests.is_empty() {
-            return Err(Failure::finding(format!(
+            return Err(Failure::problem_or_refusal(format!(
                 "No approval request from the last day matches {self}. The plan's author must first run unstuck resume --apply, which creates the requests."
             )));
         }
-        Review::new(requests)
-            .map_err(|refused| Failure::finding(format!("Nothing was approved. {refused}")))
+        ApprovalReview::new(requests).map_err(|refused| {
+            Failure::problem_or_refusal(format!("Nothing was approved. {refused}"))
+        })
     }
 }
 
 pub async fn run(
-    named: &Requests,
+    named: &ApprovalSelector,
     args: &ResumeArgs,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let session = super::open_session(settings, variable, out).await?;
     if let Some(why) = &session.server.read_only {
-        return Err(Failure::finding(format!("Nothing was approved. {why}")));
+        return Err(Failure::problem_or_refusal(format!(
+            "Nothing was approved. {why}"
+        )));
     }
-    let review = named.read(&session).await?;
+    let review = named.load_requests_to_review(&session).await?;
     let requests = review.requests.clone();
-    let mut results = Results::new(args.json, requests.len());
-    results.add_review(&review);
-    if !args.json && review.stated().is_some() {
-        if let Some(first) = requests.first().filter(|_| requests.len() > FEW) {
-            out.line(&requester(first));
+    let mut results = ResumeResultPrinter::new(args.json, requests.len());
+    results.add_approval_review(&review);
+    if !args.json && review.requester_summary().is_some() {
+        if let Some(first) = requests
+            .first()
+            .filter(|_| requests.len() > MAX_PAYMENTS_PRINTED_SINGLY)
+        {
+            out.print_line(&describe_requester(first));
         }
-        report::print_review(&review, out);
+        report::print_approval_review(&review, out);
     }
     let mut requests_left = requests.iter();
-    let mut push = |mut report: StepReport, results: &mut Results, out: &mut Out<'_>| {
-        if let Some(request) = requests_left.next() {
-            report.result.detail = format!("{}\n{}", describe(request), report.result.detail);
-        }
-        results.push(report, out);
-    };
-    if settings.acting == Acting::Off {
-        if review.waiting().next().is_some() {
-            results.advise("Nothing was approved. To approve, add --act.".to_owned());
+    let mut push =
+        |mut report: PlanStepReport, results: &mut ResumeResultPrinter, out: &mut Out<'_>| {
+            if let Some(request) = requests_left.next() {
+                report.result.detail = format!(
+                    "{}\n{}",
+                    describe_approval_request(request),
+                    report.result.detail
+                );
+            }
+            results.push(report, out);
+        };
+    if settings.acting == WriteMode::Off {
+        if review.waiting_requests().next().is_some() {
+            results.set_advice("Nothing was approved. To approve, add --act.".to_owned());
         }
         for request in &requests {
-            let report = StepReport {
+            let report = PlanStepReport {
                 id: request.id.clone(),
                 step: request.action.clone(),
-                result: Approving::standing(request),
+                result: ApprovalJob::current_request_result(request),
             };
             push(report, &mut results, out);
         }
@@ -116,14 +127,17 @@ pub async fn run(
     // The id that the approver typed takes the place of the phrase.
     let input = OperatorInput {
         reason: args.reason.clone().unwrap_or_default(),
-        phrase: review.phrase(&session.context).shown().to_owned(),
+        phrase: review
+            .confirmation_phrase(&session.context)
+            .display_text()
+            .to_owned(),
         ..OperatorInput::default()
     };
     let ruling = review
-        .decide(Verdict::Approve, &input, &session.context)
-        .map_err(|refused| Failure::finding(refused.to_string()))?;
-    let mut run = Approving::new(&session, &ruling);
-    let mut advance = progress::bar("Approving", requests.len(), out);
+        .decide(ApprovalVerdict::Approve, &input, &session.context)
+        .map_err(|refused| Failure::problem_or_refusal(refused.to_string()))?;
+    let mut run = ApprovalJob::new(&session, &ruling);
+    let mut advance = progress::start_progress_bar("Approving", requests.len(), out);
     while let Some(batch) = Box::pin(run.next_batch()).await {
         let count = batch.len();
         for report in batch {
@@ -134,7 +148,7 @@ pub async fn run(
     Ok(results.finish(&named.to_string(), out))
 }
 
-fn requester(request: &ApprovalRequest) -> String {
+fn describe_requester(request: &ApprovalRequest) -> String {
     format!(
         "{} by {}, ticket {}: {}",
         request.number,
@@ -145,15 +159,15 @@ fn requester(request: &ApprovalRequest) -> String {
 }
 
 /// Describes who requested which change, and why.
-fn describe(request: &ApprovalRequest) -> String {
-    let mut lines = vec![requester(request)];
+fn describe_approval_request(request: &ApprovalRequest) -> String {
+    let mut lines = vec![describe_requester(request)];
     let order = request.order.as_ref().map(|order| format!("order {order}"));
     let money = request.money.as_ref().map(ToString::to_string);
     let promises = request.plan.iter().flat_map(|plan| &plan.promises);
     let facts: Vec<String> = money
         .into_iter()
         .chain(order)
-        .chain(promises.map(PlanLine::asked))
+        .chain(promises.map(PlanLine::description))
         .collect();
     lines.push(facts.join("; "));
     lines.join("\n")

@@ -4,43 +4,43 @@ use std::collections::BTreeSet;
 
 use super::ResumeArgs;
 use super::plan_files::PlanFiles;
-use super::report::{self, Saved, Watched};
+use super::report::{self, PaidStateByRecord, PlanSaveOutcome};
 use super::{progress, watch};
-use crate::cli::list::check_complete;
+use crate::cli::list::fail_if_truncated;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::rehearse::last_result::LastResult;
+use crate::cli::rehearse::last_result::LastRehearsalResult;
 use config::settings::Settings;
-use console::world::Acting;
+use console::world::WriteMode;
 use engine::clock;
 use engine::executor::EvidenceStorage;
-use engine::group::Planning;
-use engine::session::{Session, Stopped};
-use guard::record_facts::RecordFacts;
-use guard::saved_plan::{Proposal, SavedPlan};
-use guard::server::key_store_warning;
+use engine::group::PlanningJob;
+use engine::session::{RecordError, Session};
+use guard::record_facts::RecordWithHistory;
+use guard::saved_plan::{ProposedRecoveryStep, SavedPlan};
+use guard::server::unmapped_key_table_warning;
 use payments::answer::Answer;
-use payments::application::Agreement;
+use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::time::Seconds;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 use triage::search_term::SearchTerm;
 
 /// The word that replaces the scope when a payment is named by its id.
-const PAYMENT: &str = "payment";
+const PAYMENT_SCOPE_KEYWORD: &str = "payment";
 
 pub async fn run(
     args: &ResumeArgs,
     settings: &Settings,
-    variable: Variable<'_>,
+    variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let session = super::open_session(settings, variable, out).await?;
-    let keeping = if settings.acting == Acting::On && session.server.read_only.is_none() {
+    let keeping = if settings.acting == WriteMode::On && session.server.read_only.is_none() {
         EvidenceStorage::Database
     } else {
         EvidenceStorage::Memory
     };
-    let mut planner = Planner {
+    let mut planner = ResumePlanner {
         session: &session,
         keeping,
         gaps: Vec::new(),
@@ -48,57 +48,65 @@ pub async fn run(
     let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
         Some((scope, key)) => vec![
             planner
-                .plan_one(RecordId::new(scope, key), args.order.as_ref())
+                .plan_single_record(RecordId::new(scope, key), args.order.as_ref())
                 .await?,
         ],
-        None => planner.plan_all(out).await?,
+        None => planner.plan_whole_backlog(out).await?,
     };
-    if let Err(warning) = session.store.sees_all_rows().await {
+    if let Err(warning) = session.store.ensure_all_rows_visible().await {
         planner.gaps.push(warning.to_string());
     }
-    let saved = save(&proposals, &session, variable)?;
+    let saved = save_plan(&proposals, &session, variable)?;
     if !args.json {
         report::print_plan(&proposals, &saved, settings, out);
     }
-    let last_rehearsal = LastResult::of(settings, variable);
+    let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable);
     let key_stores = &session.server.unmapped_key_stores;
     if !args.json && !proposals.is_empty() {
-        let warnings = key_stores.iter().map(|table| key_store_warning(table));
-        for line in last_rehearsal.iter().map(LastResult::line).chain(warnings) {
-            out.line(&line);
+        let warnings = key_stores
+            .iter()
+            .map(|table| unmapped_key_table_warning(table));
+        for line in last_rehearsal
+            .iter()
+            .map(LastRehearsalResult::summary_line)
+            .chain(warnings)
+        {
+            out.print_line(&line);
         }
     }
-    let awaited = awaited_charges(&proposals);
-    let mut watched = Watched::new();
+    let awaited = ids_with_unrecorded_charge(&proposals);
+    let mut watched = PaidStateByRecord::new();
     if let Some(limit) = args.watch.filter(|_| !awaited.is_empty()) {
         if !args.json {
-            report::print_watching(limit, out);
+            report::print_waiting_notice(limit, out);
         }
-        watched = planner.watch(&awaited, limit).await;
+        watched = planner.wait_for_order_updates(&awaited, limit).await;
     }
     if args.json {
         let mut plan = report::plan_json(&proposals, &saved, &watched);
         if let Some(fields) = plan.as_object_mut() {
             fields.insert(
                 "rehearsal".to_owned(),
-                last_rehearsal.map(|last| last.json()).into(),
+                last_rehearsal.map(|last| last.to_json()).into(),
             );
             fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
         }
-        out.json(&plan);
+        out.print_json(&plan);
     } else {
-        report::print_watched(&watched, out);
+        report::print_watch_results(&watched, out);
     }
     if !planner.gaps.is_empty() {
         return Err(Failure::not_known(planner.gaps.join("\n")));
     }
-    let is_covered = |proposal: &Proposal| match saved {
-        Saved::Plan { .. } if proposal.planned.is_some() => true,
-        Saved::Plan { .. } | Saved::Nothing | Saved::Impossible(_) => proposal.step == "nothing",
+    let is_covered = |proposal: &ProposedRecoveryStep| match saved {
+        PlanSaveOutcome::Plan { .. } if proposal.planned.is_some() => true,
+        PlanSaveOutcome::Plan { .. }
+        | PlanSaveOutcome::Nothing
+        | PlanSaveOutcome::Impossible(_) => proposal.step == "nothing",
     };
-    let is_settled = |proposal: &Proposal| {
+    let is_settled = |proposal: &ProposedRecoveryStep| {
         let rows = watched.get(&proposal.record.id);
-        rows.map_or_else(|| is_covered(proposal), |rows| rows.holds())
+        rows.map_or_else(|| is_covered(proposal), |rows| rows.is_recorded_as_paid())
     };
     if proposals.iter().all(is_settled) {
         Ok(ExitCode::Ok)
@@ -107,37 +115,40 @@ pub async fn run(
     }
 }
 
-/// The records whose charge the application has yet to record.
-fn awaited_charges(proposals: &[Proposal]) -> Vec<&RecordId> {
+/// Returns the ids of the idempotency records whose charge the application has yet to record.
+fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&RecordId> {
     let awaited = proposals.iter().filter(|proposal| proposal.awaits_payment);
     awaited.map(|proposal| &proposal.record.id).collect()
 }
 
-fn save(
-    proposals: &[Proposal],
+fn save_plan(
+    proposals: &[ProposedRecoveryStep],
     session: &Session,
-    variable: Variable<'_>,
-) -> Result<Saved, Failure> {
+    variable: EnvVarReader<'_>,
+) -> Result<PlanSaveOutcome, Failure> {
     if proposals.iter().all(|proposal| proposal.planned.is_none()) {
-        return Ok(Saved::Nothing);
+        return Ok(PlanSaveOutcome::Nothing);
     }
-    if let Some(why) = session.why_no_resume() {
-        return Ok(Saved::Impossible(why.clone()));
+    if let Some(why) = session.resume_unavailable_reason() {
+        return Ok(PlanSaveOutcome::Impossible(why.clone()));
     }
     let now = clock::now();
-    let plan = SavedPlan::new(session.origin(), proposals, &session.context, now);
-    Ok(Saved::Plan {
+    let plan = SavedPlan::new(session.plan_origin(), proposals, &session.context, now);
+    Ok(PlanSaveOutcome::Plan {
         id: PlanFiles::locate(variable)?.save(&plan, now)?,
         expires_at: plan.expires_at(),
     })
 }
 
-/// Saves the order that the operator named with the step, and fails if the rows name another.
-fn with_named_order(mut proposal: Proposal, named: Option<&OrderId>) -> Result<Proposal, Failure> {
+/// Stores the order from `--order` in the planned recovery step, and fails if the database rows name another order.
+fn attach_order_from_flag(
+    mut proposal: ProposedRecoveryStep,
+    named: Option<&OrderId>,
+) -> Result<ProposedRecoveryStep, Failure> {
     if let (Some(named), Some(stored)) = (named, &proposal.record.order)
         && named != stored
     {
-        return Err(Failure::finding(format!(
+        return Err(Failure::problem_or_refusal(format!(
             "{} belongs to order {stored}, not {named}. Leave out --order.",
             proposal.record.id
         )));
@@ -148,44 +159,54 @@ fn with_named_order(mut proposal: Proposal, named: Option<&OrderId>) -> Result<P
     Ok(proposal)
 }
 
-struct Planner<'a> {
+struct ResumePlanner<'a> {
     session: &'a Session,
     keeping: EvidenceStorage,
-    /// Everything that could not be determined. The steps are still printed, and the command exits
-    /// with 3.
+    /// A message for each thing that could not be determined during planning. The recovery steps are still printed, and
+    /// the command exits with 3.
     gaps: Vec<String>,
 }
 
-impl Planner<'_> {
-    async fn plan_one(
+impl ResumePlanner<'_> {
+    async fn plan_single_record(
         &mut self,
         typed: RecordId,
         order: Option<&OrderId>,
-    ) -> Result<Proposal, Failure> {
-        let id = self.resolve(typed).await?;
+    ) -> Result<ProposedRecoveryStep, Failure> {
+        let id = self.resolve_record_id(typed).await?;
         if let Some(order) = order {
-            self.session.store.name_order(&id, order.clone());
+            self.session.store.remember_order_id(&id, order.clone());
         }
-        match self.propose(&id).await {
-            Ok(proposal) => with_named_order(proposal, order),
-            Err(missing @ Stopped::NoRecord(_)) => {
-                let warning = self.session.store.sees_all_rows().await;
-                warning.map_err(Failure::no_answer)?;
-                Err(Failure::finding(missing.to_string()))
+        match self.propose_recovery_step(&id).await {
+            Ok(proposal) => attach_order_from_flag(proposal, order),
+            Err(missing @ RecordError::NoRecord(_)) => {
+                let warning = self.session.store.ensure_all_rows_visible().await;
+                warning.map_err(Failure::result_undetermined)?;
+                Err(Failure::problem_or_refusal(missing.to_string()))
             }
-            Err(why) => Err(Failure::no_answer(why)),
+            Err(why) => Err(Failure::result_undetermined(why)),
         }
     }
 
-    /// Waits until payment and order agree for each of these records, and returns what their rows say then.
-    async fn watch(&mut self, ids: &[&RecordId], limit: Seconds) -> Watched {
-        let agrees = |facts: &RecordFacts| Agreement::of(&facts.detail).holds();
-        watch::until(self.session, ids, limit, agrees).await;
-        let mut watched = Watched::new();
+    /// Waits until the payment and the order of each of these records agree, and returns whether their rows are then
+    /// recorded as paid.
+    async fn wait_for_order_updates(
+        &mut self,
+        ids: &[&RecordId],
+        limit: Seconds,
+    ) -> PaidStateByRecord {
+        let agrees = |facts: &RecordWithHistory| {
+            RecordedPaidState::from_record_detail(&facts.detail).is_recorded_as_paid()
+        };
+        watch::poll_records_until_done(self.session, ids, limit, agrees).await;
+        let mut watched = PaidStateByRecord::new();
         for id in ids {
-            match self.session.read(id).await {
+            match self.session.read_record(id).await {
                 Ok(facts) => {
-                    watched.insert((*id).clone(), Agreement::of(&facts.detail));
+                    watched.insert(
+                        (*id).clone(),
+                        RecordedPaidState::from_record_detail(&facts.detail),
+                    );
                 }
                 Err(why) => self.gaps.push(format!("NOT KNOWN: {id}. {why}")),
             }
@@ -193,57 +214,62 @@ impl Planner<'_> {
         watched
     }
 
-    /// Turns `payment ID` into the record of that payment, if it has one.
-    async fn resolve(&self, typed: RecordId) -> Result<RecordId, Failure> {
-        if typed.scope.as_str() != PAYMENT {
+    /// Resolves the arguments `payment ID` to the id of that payment's idempotency record, if it has one.
+    async fn resolve_record_id(&self, typed: RecordId) -> Result<RecordId, Failure> {
+        if typed.scope.as_str() != PAYMENT_SCOPE_KEYWORD {
             return Ok(typed);
         }
         let store = &self.session.store;
         let payment = Some(PaymentId::new(typed.key.as_str()));
-        let literal = store.record_facts(&typed).await?;
+        let literal = store.load_record_with_history(&typed).await?;
         if literal.is_some_and(|facts| facts.detail.record.payment != payment) {
             // A tenant really is called "payment".
             return Ok(typed);
         }
-        let candidates = store.find(&SearchTerm::Id(typed.key.to_string())).await?;
+        let candidates = store
+            .search_payments(&SearchTerm::Id(typed.key.to_string()))
+            .await?;
         let record = candidates
             .into_iter()
             .find(|candidate| candidate.payment == payment && candidate.id != typed);
         Ok(record.map_or(typed, |candidate| candidate.id))
     }
 
-    async fn plan_all(&mut self, out: &mut Out<'_>) -> Result<Vec<Proposal>, Failure> {
-        let ids = self.backlog().await?;
-        let mut planning = Planning::new(self.session, &ids, self.keeping);
-        let mut advance = progress::bar("Looking up", ids.len(), out);
+    async fn plan_whole_backlog(
+        &mut self,
+        out: &mut Out<'_>,
+    ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
+        let ids = self.backlog_record_ids().await?;
+        let mut planning = PlanningJob::new(self.session, &ids, self.keeping);
+        let mut advance = progress::start_progress_bar("Looking up", ids.len(), out);
         while let Some(batch) = Box::pin(planning.next_batch()).await {
             advance(batch.len(), out);
         }
-        let (proposals, gaps) = planning.finish();
+        let (proposals, gaps) = planning.into_proposals();
         self.gaps.extend(gaps);
         Ok(proposals)
     }
 
-    /// Returns every record that is stuck or unknown, once.
-    async fn backlog(&mut self) -> Result<Vec<RecordId>, Failure> {
-        let backlog = self.session.backlog().await;
-        let backlog = backlog.map_err(Failure::no_answer)?;
+    /// Returns the id of every record that is stuck or has an unknown outcome, without duplicates.
+    async fn backlog_record_ids(&mut self) -> Result<Vec<RecordId>, Failure> {
+        let backlog = self.session.read_unresolved_payments().await;
+        let backlog = backlog.map_err(Failure::result_undetermined)?;
         if let (Answer::Off { why }, Answer::Off { .. }) = (&backlog.stuck, &backlog.unknown) {
-            return Err(Failure::no_answer(why));
+            return Err(Failure::result_undetermined(why));
         }
         let mut ids = Vec::new();
         for answer in [backlog.stuck, backlog.unknown] {
             match answer {
                 Answer::Known { value: list, .. } => {
                     self.gaps
-                        .extend(check_complete(&list).err().map(|cut| cut.why));
+                        .extend(fail_if_truncated(&list).err().map(|cut| cut.why));
                     let records = list
                         .records
                         .iter()
-                        .filter(|one| !self.session.awaits_transfer(one));
+                        .filter(|one| !self.session.is_offline_payment(one));
                     ids.extend(records.map(|record| record.id.clone()));
                 }
-                Answer::NotKnown { why } => return Err(Failure::no_answer(why)),
+                Answer::NotKnown { why } => return Err(Failure::result_undetermined(why)),
                 Answer::Off { .. } => {}
             }
         }
@@ -252,15 +278,18 @@ impl Planner<'_> {
         Ok(ids)
     }
 
-    /// Plans a group of one. It fails only if the record cannot be read.
-    async fn propose(&mut self, id: &RecordId) -> Result<Proposal, Stopped> {
-        let mut planning = Planning::new(self.session, std::slice::from_ref(id), self.keeping);
+    /// Proposes the next recovery step for a single idempotency record. It fails only if the record cannot be read.
+    async fn propose_recovery_step(
+        &mut self,
+        id: &RecordId,
+    ) -> Result<ProposedRecoveryStep, RecordError> {
+        let mut planning = PlanningJob::new(self.session, std::slice::from_ref(id), self.keeping);
         let results = Box::pin(planning.next_batch()).await.unwrap_or_default();
-        let (proposal, gaps) = planning.finish_single();
+        let (proposal, gaps) = planning.into_single_proposal();
         self.gaps.extend(gaps);
         proposal.ok_or_else(|| {
             let error = results.into_iter().find_map(|(_, result)| result.err());
-            error.unwrap_or_else(|| Stopped::NoRecord(id.clone()))
+            error.unwrap_or_else(|| RecordError::NoRecord(id.clone()))
         })
     }
 }

@@ -5,17 +5,18 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::shell::export::write_new;
+use crate::shell::export::write_new_private_file;
 use guard::saved_plan::{PlanFileError, PlanId, SavedPlan};
 
 use payments::time::{self, Now, Seconds};
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
-/// How long files are kept. A request for approval keeps its plan in use for up to a day after the plan expired.
-pub const KEPT_FOR: Seconds = Seconds(2 * 86_400);
+/// How long the files of resume plans are kept. An approval request keeps its plan in use for up to a day after the
+/// plan expired.
+pub const PLAN_FILE_RETENTION: Seconds = Seconds(2 * 86_400);
 
 #[derive(Debug, thiserror::Error)]
-pub enum FilesError {
+pub enum PlanStorageError {
     #[error(
         "Plans are kept in your state directory, but neither XDG_STATE_HOME nor HOME is set. Set \
      one of them."
@@ -36,7 +37,7 @@ pub enum FilesError {
 pub struct PlanFiles(PathBuf);
 
 impl PlanFiles {
-    pub fn locate(variable: Variable<'_>) -> Result<Self, FilesError> {
+    pub fn locate(variable: EnvVarReader<'_>) -> Result<Self, PlanStorageError> {
         let absolute = |name| {
             variable(name)
                 .map(PathBuf::from)
@@ -44,26 +45,26 @@ impl PlanFiles {
         };
         let state = absolute("XDG_STATE_HOME")
             .or_else(|| absolute("HOME").map(|home| home.join(".local/state")))
-            .ok_or(FilesError::NoDirectory)?;
+            .ok_or(PlanStorageError::NoDirectory)?;
         Ok(Self(state.join("unstuck/plans")))
     }
 
-    pub fn save(&self, plan: &SavedPlan, now: Now) -> Result<PlanId, FilesError> {
-        let failed = |error| FilesError::Io(self.0.clone(), error);
+    pub fn save(&self, plan: &SavedPlan, now: Now) -> Result<PlanId, PlanStorageError> {
+        let failed = |error| PlanStorageError::Io(self.0.clone(), error);
         let (id, text) = plan.encode().map_err(|error| failed(error.into()))?;
         let mut builder = DirBuilder::new();
         builder.recursive(true).mode(0o700);
         builder.create(&self.0).map_err(failed)?;
-        self.remove_old(now);
-        write_new(&self.plan_path(&id), &text).map_err(failed)?;
+        self.remove_old_plans(now);
+        write_new_private_file(&self.plan_path(&id), &text).map_err(failed)?;
         Ok(id)
     }
 
-    pub fn load(&self, id: &PlanId) -> Result<SavedPlan, FilesError> {
+    pub fn load(&self, id: &PlanId) -> Result<SavedPlan, PlanStorageError> {
         let path = self.plan_path(id);
         let text = read_if_present(&path)?
-            .ok_or_else(|| FilesError::NoSuchPlan(id.clone(), self.0.clone()))?;
-        SavedPlan::decode(id, &text).map_err(|why| FilesError::Unusable(path, why))
+            .ok_or_else(|| PlanStorageError::NoSuchPlan(id.clone(), self.0.clone()))?;
+        SavedPlan::decode(id, &text).map_err(|why| PlanStorageError::Unusable(path, why))
     }
 
     fn plan_path(&self, id: &PlanId) -> PathBuf {
@@ -71,23 +72,24 @@ impl PlanFiles {
     }
 
     /// Removes the files of plans that ended long ago. A file that cannot be removed does no harm.
-    fn remove_old(&self, now: Now) {
+    fn remove_old_plans(&self, now: Now) {
         for entry in fs::read_dir(&self.0).into_iter().flatten().flatten() {
             let path = entry.path();
             let stem = path.file_stem().and_then(|stem| stem.to_str());
             let is_ours = stem.is_some_and(|stem| stem.parse::<PlanId>().is_ok());
             let modified = entry.metadata().and_then(|metadata| metadata.modified());
-            if is_ours && modified.is_ok_and(|at| time::age(at.into(), now.0) > KEPT_FOR) {
+            if is_ours && modified.is_ok_and(|at| time::age(at.into(), now.0) > PLAN_FILE_RETENTION)
+            {
                 let _ = fs::remove_file(path);
             }
         }
     }
 }
 
-fn read_if_present(path: &Path) -> Result<Option<String>, FilesError> {
+fn read_if_present(path: &Path) -> Result<Option<String>, PlanStorageError> {
     match fs::read_to_string(path) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(FilesError::Io(path.to_owned(), error)),
+        Err(error) => Err(PlanStorageError::Io(path.to_owned(), error)),
     }
 }

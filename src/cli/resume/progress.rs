@@ -7,10 +7,10 @@ use engine::clock;
 use guard::saved_plan::Progress;
 
 /// Up to this many payments are each printed, and need no progress bar.
-pub const FEW: usize = 25;
+pub const MAX_PAYMENTS_PRINTED_SINGLY: usize = 25;
 
-/// Returns a function to call after each batch, with the number of payments in it.
-pub fn bar(
+/// Starts a progress bar, and returns a function to call after each batch with the number of payments in that batch.
+pub fn start_progress_bar(
     doing: &'static str,
     all: usize,
     out: &mut Out<'_>,
@@ -19,8 +19,8 @@ pub fn bar(
     let elapsed = clock::stopwatch();
     let mut before = Duration::ZERO;
     let show = move |progress: Progress, out: &mut Out<'_>| {
-        if all > FEW {
-            out.progress(&format!("{doing} {progress}"));
+        if all > MAX_PAYMENTS_PRINTED_SINGLY {
+            out.print_progress(&format!("{doing} {progress}"));
         }
     };
     show(progress, out);

@@ -4,55 +4,60 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::progress::FEW;
+use super::progress::MAX_PAYMENTS_PRINTED_SINGLY;
 use crate::cli::out::{ExitCode, Out};
 use crate::shell::report::money_json;
 use config::settings::Settings;
-use guard::approval::Need;
+use guard::approval::ApprovalNeed;
 use guard::saved_plan::{
-    PlanId, Proposal, Review, Status, StepReport, StepResult, Subtotal, Summary,
+    ApprovalReview, PlanId, PlanStepReport, PlanStepResult, PlanStepStatus, PlanSummary,
+    ProposedRecoveryStep, Subtotal,
 };
-use payments::application::{Agreement, Instruction};
+use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::ids::RecordId;
 use payments::text::glyphs::Charset;
-use payments::text::safe_value;
-use payments::text::wide::wrap;
+use payments::text::safe_truncated_text;
+use payments::text::wide::wrap_to_width;
 use payments::time::{self, Instant, Seconds};
 
-/// The width at which the indented explanation of a step is wrapped.
-const WIDTH: usize = 76;
+/// The width at which the indented explanation of a recovery step is wrapped.
+const EXPLANATION_WRAP_WIDTH: usize = 76;
 
-/// The released name of the step that marks a payment as paid.
-pub const ADOPT: &str = "adopt";
+/// The released name of the recovery step that marks a payment as paid.
+pub const MARK_AS_PAID_STEP_NAME: &str = "adopt";
 
-/// Explains [`ADOPT`]. Text output that shows the name prints this once.
-pub const ADOPT_EXPLAINED: &str =
+/// Explains [`MARK_AS_PAID_STEP_NAME`]. Text output that shows the name prints this once.
+pub const MARK_AS_PAID_EXPLANATION: &str =
     "adopt: mark the payment as paid, using the charge that the provider already has.";
 
-/// Whether planning produced a plan.
-pub enum Saved {
+/// Whether a resume plan was saved, and if not, why.
+pub enum PlanSaveOutcome {
     Plan {
         id: PlanId,
         expires_at: Instant,
     },
-    /// No step changes anything.
+    /// No plan was saved, because no recovery step would change anything.
     Nothing,
-    /// There are steps, but they cannot be carried out here, for this reason.
+    /// Recovery steps were planned, but they cannot be carried out here. The text gives the reason.
     Impossible(String),
 }
 
-/// The state of each record's rows when `--watch` ended. A record that could not be read is
-/// missing.
-pub type Watched = BTreeMap<RecordId, Agreement>;
+/// Whether each record's payment and order were recorded as paid when `--watch` ended. A record that could not be read
+/// is missing.
+pub type PaidStateByRecord = BTreeMap<RecordId, RecordedPaidState>;
 
-pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Value {
+pub fn plan_json(
+    proposals: &[ProposedRecoveryStep],
+    saved: &PlanSaveOutcome,
+    watched: &PaidStateByRecord,
+) -> Value {
     let (id, expires_at, why_no_plan) = match saved {
-        Saved::Plan { id, expires_at } => (Some(id.to_string()), Some(expires_at), None),
-        Saved::Nothing => (None, None, None),
-        Saved::Impossible(why) => (None, None, Some(why)),
+        PlanSaveOutcome::Plan { id, expires_at } => (Some(id.to_string()), Some(expires_at), None),
+        PlanSaveOutcome::Nothing => (None, None, None),
+        PlanSaveOutcome::Impossible(why) => (None, None, Some(why)),
     };
-    let summary = Summary::of(proposals);
-    let step = |proposal: &Proposal| {
+    let summary = PlanSummary::from_proposals(proposals);
+    let step = |proposal: &ProposedRecoveryStep| {
         let record = &proposal.record;
         let money = record.money.as_ref();
         json!({
@@ -60,7 +65,7 @@ pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Va
             "key": record.id.key,
             "step": proposal.step,
             "planned": id.is_some() && proposal.planned.is_some(),
-            "needs_approval": proposal.approval != Need::No,
+            "needs_approval": proposal.approval != ApprovalNeed::No,
             "payment": record.payment,
             "order": record.order,
             "order_code": proposal.order_code,
@@ -68,65 +73,70 @@ pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Va
             "amount_minor": money.map(|money| money.minor),
             "currency": money.map(|money| money.currency.code()),
             "detail": proposal.why,
-            "application_step": proposal.instruction.as_ref().map(instruction_json),
-            "recorded": watched.get(&record.id).map(|agreement| agreement.holds()),
+            "application_step": proposal.instruction.as_ref().map(application_instruction_json),
+            "recorded": watched.get(&record.id).map(|agreement| agreement.is_recorded_as_paid()),
         })
     };
     json!({
         "plan": id,
         "expires_at": expires_at,
         "why_no_plan": why_no_plan,
-        "totals": totals_json(&summary.planned),
-    "exceptions": totals_json(&summary.exceptions_by_step()),
+        "totals": plan_subtotals_json(&summary.planned),
+    "exceptions": plan_subtotals_json(&summary.excluded_subtotals_by_step()),
     "steps": proposals.iter().map(step).collect::<Vec<_>>(),
     })
 }
 
-fn totals_json(subtotals: &[Subtotal]) -> Value {
+fn plan_subtotals_json(subtotals: &[Subtotal]) -> Value {
     let subtotal = |one: &Subtotal| json!({ "step": one.step, "count": one.count, "money": money_json(&one.money) });
     subtotals.iter().map(subtotal).collect()
 }
 
-fn instruction_json(instruction: &Instruction) -> Value {
+fn application_instruction_json(instruction: &FinishViaAppInstruction) -> Value {
     let event = instruction.event.as_ref();
     let command = instruction.command.as_ref().map(|command| {
         let words = std::iter::once(&command.program).chain(&command.arguments);
         words.collect::<Vec<_>>()
     });
     json!({
-        "text": instruction.text(),
+        "text": instruction.full_text(),
         "event": event.and_then(|event| event.found_id()),
         "event_type": event.map(|event| &event.kind),
         "command": command,
     })
 }
 
-pub fn print_watching(limit: Seconds, out: &mut Out<'_>) {
-    out.line("");
-    out.line(&format!(
+pub fn print_waiting_notice(limit: Seconds, out: &mut Out<'_>) {
+    out.print_line("");
+    out.print_line(&format!(
         "Waiting up to {} for your service to update the payments.",
         time::format_duration(limit)
     ));
 }
 
-pub fn print_watched(watched: &Watched, out: &mut Out<'_>) {
+pub fn print_watch_results(watched: &PaidStateByRecord, out: &mut Out<'_>) {
     for (id, agreement) in watched {
-        let status = if agreement.holds() {
-            Status::Done
+        let status = if agreement.is_recorded_as_paid() {
+            PlanStepStatus::Done
         } else {
-            Status::WaitingForService
+            PlanStepStatus::WaitingForService
         };
-        out.line(&format!("{id}  {}", status.label()));
-        print_indented(agreement.sentence(), out);
+        out.print_line(&format!("{id}  {}", status.label()));
+        print_indented(agreement.describe(), out);
     }
 }
 
-pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, out: &mut Out<'_>) {
+pub fn print_plan(
+    proposals: &[ProposedRecoveryStep],
+    saved: &PlanSaveOutcome,
+    settings: &Settings,
+    out: &mut Out<'_>,
+) {
     if proposals.is_empty() {
-        out.line("There is nothing to resume.");
+        out.print_line("There is nothing to resume.");
         return;
     }
-    let is_large = proposals.len() > FEW;
+    let is_large = proposals.len() > MAX_PAYMENTS_PRINTED_SINGLY;
     for proposal in proposals.iter().filter(|_| !is_large) {
         let record = &proposal.record;
         let mut head = vec![format!("{:<9}", proposal.step), record.id.to_string()];
@@ -134,7 +144,7 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
         let order = record.order.as_ref().map(ToString::to_string);
         let order = proposal.order_code.clone().or(order);
         head.extend(order.map(|order| format!("order {order}")));
-        out.line(&head.join("  "));
+        out.print_line(&head.join("  "));
         print_indented(&proposal.why, out);
         if let Some(step) = &proposal.instruction
             && !step.sentences.is_empty()
@@ -142,58 +152,64 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
             let text = step.sentences.join(" ");
             print_indented(&format!("{}: {text}", step.heading()), out);
         }
-        if let (Need::Yes(why), Some(_)) = (&proposal.approval, &proposal.planned) {
+        if let (ApprovalNeed::Yes(why), Some(_)) = (&proposal.approval, &proposal.planned) {
             print_indented(&format!("Needs approval. {why}"), out);
         }
     }
-    let summary = Summary::of(proposals);
+    let summary = PlanSummary::from_proposals(proposals);
     if is_large {
-        out.line(&format!(
+        out.print_line(&format!(
             "{} payments were looked up. Add --json to list each one.",
             proposals.len()
         ));
-        print_exceptions(&summary, out);
+        print_payments_left_out_of_plan(&summary, out);
     }
-    out.line("");
-    if !is_large && proposals.iter().any(|proposal| proposal.step == ADOPT) {
-        out.line(ADOPT_EXPLAINED);
+    out.print_line("");
+    if !is_large
+        && proposals
+            .iter()
+            .any(|proposal| proposal.step == MARK_AS_PAID_STEP_NAME)
+    {
+        out.print_line(MARK_AS_PAID_EXPLANATION);
     }
     match saved {
-        Saved::Nothing => out.line("No plan: none of these steps can be carried out now."),
-        Saved::Impossible(why) => {
-            out.line(&format!("No plan. {why}"));
+        PlanSaveOutcome::Nothing => {
+            out.print_line("No plan: none of these steps can be carried out now.");
+        }
+        PlanSaveOutcome::Impossible(why) => {
+            out.print_line(&format!("No plan. {why}"));
             if proposals.iter().any(|one| one.instruction.is_some()) {
-                out.line(
+                out.print_line(
                     "You can carry out the step in your application without a plan, but it \
                      will not be in the audit log.",
                 );
-                out.line(
+                out.print_line(
                     "With --watch 5m, this command waits until your database shows the \
                      payment and its order as paid.",
                 );
             }
         }
-        Saved::Plan { id, expires_at } => {
-            out.line(&format!("Plan {id} for {}:", settings.name()));
+        PlanSaveOutcome::Plan { id, expires_at } => {
+            out.print_line(&format!("Plan {id} for {}:", settings.environment_name()));
             print_totals(&summary.planned, out);
             if is_large {
                 if let Some(command) = &summary.command {
-                    out.line(&format!(
+                    out.print_line(&format!(
                         "Your command runs for each payment, starting with: {command}"
                     ));
                 }
                 if summary.needing_approval > 0 {
-                    out.line(&format!(
+                    out.print_line(&format!(
                         "{} of them need approval, which is given once for all.",
                         summary.needing_approval
                     ));
                 }
             }
-            let until = time::dated(*expires_at, engine::clock::now().0);
-            out.line(&format!(
+            let until = time::format_time_dated_unless_today(*expires_at, engine::clock::now().0);
+            out.print_line(&format!(
                 "No payment was changed. To apply the plan, run this before {until}:"
             ));
-            out.line(&format!(
+            out.print_line(&format!(
                 "  unstuck resume --apply {id} --act --reason TEXT --ticket TICKET"
             ));
         }
@@ -202,73 +218,74 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
 
 fn print_totals(subtotals: &[Subtotal], out: &mut Out<'_>) {
     for subtotal in subtotals {
-        out.line(subtotal.row().trim_end());
+        out.print_line(subtotal.table_row().trim_end());
     }
 }
 
-fn print_exceptions(summary: &Summary, out: &mut Out<'_>) {
+fn print_payments_left_out_of_plan(summary: &PlanSummary, out: &mut Out<'_>) {
     if !summary.exceptions.is_empty() {
-        out.line("Not part of the plan:");
+        out.print_line("Not part of the plan:");
     }
     for subtotal in &summary.exceptions {
-        out.line(subtotal.row().trim_end());
+        out.print_line(subtotal.table_row().trim_end());
         for example in &subtotal.examples {
             print_indented(example, out);
         }
     }
 }
 
-/// Prints what an approver decides on, and the totals and exceptions that the plan's author saw.
-pub fn print_review(review: &Review, out: &mut Out<'_>) {
-    if let Some(stated) = review.stated() {
-        out.line("The whole plan, as its author saw it:");
+/// Prints what an approver decides on, with the totals and the left-out payments that the resume plan's author saw.
+pub fn print_approval_review(review: &ApprovalReview, out: &mut Out<'_>) {
+    if let Some(stated) = review.requester_summary() {
+        out.print_line("The whole plan, as its author saw it:");
         print_totals(&stated.planned, out);
-        print_exceptions(stated, out);
+        print_payments_left_out_of_plan(stated, out);
     }
-    if review.waiting().next().is_some() {
-        out.line("Waiting for approval:");
+    if review.waiting_requests().next().is_some() {
+        out.print_line("Waiting for approval:");
         print_totals(&review.subtotals(), out);
     }
-    if let Some(command) = review.command() {
-        out.line(&format!(
+    if let Some(command) = review.first_planned_command() {
+        out.print_line(&format!(
             "A command runs for each payment, starting with: {command}"
         ));
     }
-    out.line("");
+    out.print_line("");
 }
 
-fn exit_code(status: Status) -> ExitCode {
+fn exit_code_for_step_status(status: PlanStepStatus) -> ExitCode {
     match status {
-        Status::Done
-        | Status::WaitingForService
-        | Status::Approved
-        | Status::Refused
-        | Status::Withdrawn => ExitCode::Ok,
-        Status::AwaitingApproval
-        | Status::Skipped
-        | Status::CommandFailed
-        | Status::Contradicted
-        | Status::NotAttempted => ExitCode::Finding,
-        Status::NotKnown => ExitCode::NotKnown,
+        PlanStepStatus::Done
+        | PlanStepStatus::WaitingForService
+        | PlanStepStatus::Approved
+        | PlanStepStatus::Refused
+        | PlanStepStatus::Withdrawn => ExitCode::Ok,
+        PlanStepStatus::AwaitingApproval
+        | PlanStepStatus::Skipped
+        | PlanStepStatus::CommandFailed
+        | PlanStepStatus::Contradicted
+        | PlanStepStatus::NotAttempted => ExitCode::Finding,
+        PlanStepStatus::NotKnown => ExitCode::NotKnown,
     }
 }
 
-/// Collects the results of a run. Text is printed as each step ends, and JSON when the run does.
-pub struct Results {
+/// Collects and prints the results of a resume plan's steps. Text is printed as each step ends, and JSON when all have
+/// ended.
+pub struct ResumeResultPrinter {
     json: Option<Vec<Value>>,
-    /// The totals and exceptions that an approver is shown.
+    /// The resume plan's totals and left-out payments that an approver is shown, as JSON.
     review: Option<Value>,
-    /// The number of steps. In a large run, the text shows only those that need attention.
+    /// The number of recovery steps in the run. In a large run, the text shows only those that need attention.
     all: usize,
-    counts: BTreeMap<Status, usize>,
+    counts: BTreeMap<PlanStepStatus, usize>,
     advice: Option<String>,
-    /// Whether `--watch` has waited for the steps that were left to the service.
+    /// Whether `--watch` has waited for the recovery steps that were left to the payment service.
     has_watched: bool,
-    /// Whether a printed step is named [`ADOPT`], so that the text has to explain the name.
+    /// Whether a printed step is named [`MARK_AS_PAID_STEP_NAME`], so that the text has to explain the name.
     has_adopt: bool,
 }
 
-impl Results {
+impl ResumeResultPrinter {
     pub fn new(json: bool, all: usize) -> Self {
         Self {
             json: json.then(Vec::new),
@@ -281,19 +298,19 @@ impl Results {
         }
     }
 
-    pub fn add_review(&mut self, review: &Review) {
-        let stated = review.stated().cloned().unwrap_or_default();
+    pub fn add_approval_review(&mut self, review: &ApprovalReview) {
+        let stated = review.requester_summary().cloned().unwrap_or_default();
         self.review = Some(
-            json!({ "waiting": totals_json(&review.subtotals()), "totals": totals_json(&stated.planned), "exceptions": totals_json(&stated.exceptions) }),
+            json!({ "waiting": plan_subtotals_json(&review.subtotals()), "totals": plan_subtotals_json(&stated.planned), "exceptions": plan_subtotals_json(&stated.exceptions) }),
         );
     }
 
-    pub fn push(&mut self, report: StepReport, out: &mut Out<'_>) {
-        let StepReport {
+    pub fn push(&mut self, report: PlanStepReport, out: &mut Out<'_>) {
+        let PlanStepReport {
             id,
             step,
             result:
-                StepResult {
+                PlanStepResult {
                     status,
                     detail,
                     request,
@@ -310,28 +327,28 @@ impl Results {
             "request": request.map(|number| number.to_string()),
             "detail": detail,
             }));
-        } else if self.all <= FEW
+        } else if self.all <= MAX_PAYMENTS_PRINTED_SINGLY
             || status.needs_attention()
-            || (status == Status::NotAttempted && *count == 1)
+            || (status == PlanStepStatus::NotAttempted && *count == 1)
         {
-            self.has_adopt |= step == ADOPT;
-            out.line(&format!("{step:<9}  {id}  {}", status.label()));
+            self.has_adopt |= step == MARK_AS_PAID_STEP_NAME;
+            out.print_line(&format!("{step:<9}  {id}  {}", status.label()));
             for line in detail.lines() {
                 print_indented(line, out);
             }
         }
     }
 
-    pub fn start_watching(&mut self, limit: Seconds, out: &mut Out<'_>) {
+    pub fn begin_waiting_for_service(&mut self, limit: Seconds, out: &mut Out<'_>) {
         self.has_watched = true;
         if self.json.is_none() {
-            print_watching(limit, out);
+            print_waiting_notice(limit, out);
         }
     }
 
-    /// Replaces the result of a step that was waiting for the service.
-    pub fn replace_waiting(&mut self, report: StepReport, out: &mut Out<'_>) {
-        if let Some(count) = self.counts.get_mut(&Status::WaitingForService) {
+    /// Replaces the result of a recovery step that was waiting for the payment service.
+    pub fn replace_waiting_result(&mut self, report: PlanStepReport, out: &mut Out<'_>) {
+        if let Some(count) = self.counts.get_mut(&PlanStepStatus::WaitingForService) {
             *count = count.saturating_sub(1);
         }
         self.counts.retain(|_, count| *count > 0);
@@ -342,32 +359,32 @@ impl Results {
         self.push(report, out);
     }
 
-    /// Sets what the reader should do next.
-    pub fn advise(&mut self, advice: String) {
+    /// Sets the closing advice that tells the operator what to do next.
+    pub fn set_advice(&mut self, advice: String) {
         self.advice = Some(advice);
     }
 
     pub fn finish(self, plan: &str, out: &mut Out<'_>) -> ExitCode {
         if let Some(steps) = self.json {
-            out.json(&json!({ "plan": plan, "steps": steps, "next": self.advice, "review": self.review }));
+            out.print_json(&json!({ "plan": plan, "steps": steps, "next": self.advice, "review": self.review }));
         } else {
             let counts: Vec<String> = self
                 .counts
                 .iter()
                 .map(|(status, count)| format!("{count} {}", status.label()))
                 .collect();
-            out.line("");
+            out.print_line("");
             if self.has_adopt {
-                out.line(ADOPT_EXPLAINED);
+                out.print_line(MARK_AS_PAID_EXPLANATION);
             }
-            out.line(&format!("{plan}: {}.", counts.join(", ")));
-            out.block(&self.advice.unwrap_or_default());
+            out.print_line(&format!("{plan}: {}.", counts.join(", ")));
+            out.print_lines(&self.advice.unwrap_or_default());
         }
         let codes = self.counts.keys().map(|status| {
-            if *status == Status::WaitingForService && self.has_watched {
+            if *status == PlanStepStatus::WaitingForService && self.has_watched {
                 ExitCode::Finding
             } else {
-                exit_code(*status)
+                exit_code_for_step_status(*status)
             }
         });
         codes
@@ -377,7 +394,11 @@ impl Results {
 }
 
 fn print_indented(text: &str, out: &mut Out<'_>) {
-    for line in wrap(&safe_value(text), WIDTH, Charset::Unicode) {
-        out.line(&format!("    {line}"));
+    for line in wrap_to_width(
+        &safe_truncated_text(text),
+        EXPLANATION_WRAP_WIDTH,
+        Charset::Unicode,
+    ) {
+        out.print_line(&format!("    {line}"));
     }
 }

@@ -4,25 +4,25 @@ use std::time::Duration;
 
 use engine::clock;
 use engine::session::Session;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Seconds;
 
-const READ_EVERY: Duration = Duration::from_secs(1);
+const RECORD_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads the records again and again until `is_over` holds for each of them, or the time is over. Only the database is read.
 ///
 /// A read that fails is tried again, so the caller reads the records once more to learn how they ended.
-pub async fn until(
+pub async fn poll_records_until_done(
     session: &Session,
     ids: &[&RecordId],
     limit: Seconds,
-    is_over: impl Fn(&RecordFacts) -> bool,
+    is_over: impl Fn(&RecordWithHistory) -> bool,
 ) {
     let elapsed = clock::stopwatch();
     let mut open: Vec<RecordId> = ids.iter().copied().cloned().collect();
     while elapsed() < Duration::from_secs(limit.0) && !session.is_interrupted() {
-        let mut read = session.read_many(&open).await.into_iter();
+        let mut read = session.read_records(&open).await.into_iter();
         open.retain(|_| {
             !read
                 .next()
@@ -31,10 +31,10 @@ pub async fn until(
         if open.is_empty() {
             return;
         }
-        clock::pause(READ_EVERY).await;
+        clock::sleep_for(RECORD_POLL_INTERVAL).await;
     }
 }
 
-pub fn has_no_waiting_decision(facts: &RecordFacts) -> bool {
-    facts.waiting_decision().is_none()
+pub fn has_no_pending_resume_decision(facts: &RecordWithHistory) -> bool {
+    facts.decision_awaiting_service().is_none()
 }

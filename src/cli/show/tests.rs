@@ -1,15 +1,18 @@
 //! Tests of the output of `unstuck show`.
 
 use super::*;
-use guard::samples::record_facts;
+use guard::samples::sample_record_with_look_ups;
 use payments::answer::Answer;
 use payments::evidence::Class;
 use payments::ids::{Holder, OrderId};
 use payments::policy::Policy;
 use payments::recovery;
-use payments::samples::{found, hit, now, stuck, terms};
+use payments::samples::{
+    charge_of_sample_payment, lookup_with_charges, sample_now, sample_provider_guarantees,
+    stuck_record_detail,
+};
 
-fn decided(record_facts: &RecordFacts) -> Decision {
+fn decide_next_step(record_facts: &RecordWithHistory) -> Decision {
     let me = Holder::new("operator:dana");
     recovery::next_step(
         &record_facts.detail,
@@ -17,20 +20,24 @@ fn decided(record_facts: &RecordFacts) -> Decision {
         &[],
         &me,
         &Policy::default(),
-        &terms(),
-        now(),
+        &sample_provider_guarantees(),
+        sample_now(),
     )
 }
 
-fn printed(record_facts: &RecordFacts) -> String {
-    text::page(record_facts, &decided(record_facts), None).plain()
+fn render_record_text(record_facts: &RecordWithHistory) -> String {
+    text::build_record_details_page(record_facts, &decide_next_step(record_facts), None)
+        .to_plain_text()
 }
 
 #[test]
-fn the_next_step_stands_last_and_in_words() {
-    let message = printed(&record_facts(
-        stuck(),
-        vec![found(5, vec![hit("ch_1", Class::Succeeded)])],
+fn next_step_is_printed_last() {
+    let message = render_record_text(&sample_record_with_look_ups(
+        stuck_record_detail(),
+        vec![lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+        )],
     ));
     let last = message.lines().last().unwrap();
     assert_eq!(
@@ -49,14 +56,14 @@ fn the_next_step_stands_last_and_in_words() {
 
 #[test]
 fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
-    let mut detail = stuck();
+    let mut detail = stuck_record_detail();
     detail.record.order = None;
     detail.record.attempt = None;
     detail.record.money = None;
     detail.response_code = None;
-    let mut without = record_facts(detail, Vec::new());
+    let mut without = sample_record_with_look_ups(detail, Vec::new());
     without.timeline = Answer::not_known("this schema keeps no history");
-    let message = printed(&without);
+    let message = render_record_text(&without);
     for part in [
         "attempt -",
         "order        -",
@@ -66,7 +73,7 @@ fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
     ] {
         assert!(message.contains(part), "{part}\nin\n{message}");
     }
-    let json = as_json(&without, &decided(&without), None);
+    let json = record_json(&without, &decide_next_step(&without), None);
     for pointer in [
         "/record/order",
         "/record/attempt",
@@ -82,10 +89,10 @@ fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
 }
 
 #[test]
-fn hostile_ids_are_shown_for_what_they_are() {
-    let mut detail = stuck();
+fn control_characters_are_escaped() {
+    let mut detail = stuck_record_detail();
     detail.record.order = Some(OrderId::new("A1\u{1b}[2J\nNext step: adopt\u{202e}"));
-    let message = printed(&record_facts(detail, Vec::new()));
+    let message = render_record_text(&sample_record_with_look_ups(detail, Vec::new()));
     assert!(
         !message.contains('\u{1b}') && !message.contains('\u{202e}'),
         "{message}"

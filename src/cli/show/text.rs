@@ -1,8 +1,8 @@
 //! Formats a record as text, to be read in a terminal or pasted into a ticket.
 
-use crate::cli::stamp;
+use crate::cli::format_timestamp;
 use guard::action;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use payments::calibration::Calibration;
 use payments::evidence::{
     Absence, ChargeOwner, Class, DisputeState, LookupOutcome, Observed, RefundState,
@@ -10,40 +10,46 @@ use payments::evidence::{
 use payments::money::Money;
 use payments::record::{Lease, RecordDetail};
 use payments::recovery::{Decision, Step};
-use payments::text::page::Page;
+use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
-use triage::verdict::Triage;
+use triage::verdict::SupportCaseVerdict;
 
 /// The placeholder for an unknown value.
-const NOTHING: &str = "-";
+const UNKNOWN_VALUE_PLACEHOLDER: &str = "-";
 
-/// Returns the whole page. The next step comes last, so that it stays on the screen.
-pub fn page(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Page {
+/// Returns the page that `unstuck show` prints for a record. The next recovery step comes last, so that it stays on the
+/// screen.
+pub fn build_record_details_page(
+    record_facts: &RecordWithHistory,
+    decision: &Decision,
+    triage: Option<&SupportCaseVerdict>,
+) -> ExportDocument {
     let detail = &record_facts.detail;
     let record = &detail.record;
     let now = record_facts.at;
-    let mut page = Page::new(format!("{}  as of {}", record.id, stamp(now)));
-    let mut field = |name: &str, value: String| page.fact(name, value);
+    let mut page = ExportDocument::new(format!("{}  as of {}", record.id, format_timestamp(now)));
+    let mut field = |name: &str, value: String| page.add_labelled_value(name, value);
     let status = format!(
         "{}, recovery point {}, attempt {}",
         record.status,
-        or_nothing(record.recovery_point.as_ref()),
-        record
-            .attempt
-            .map_or_else(|| NOTHING.to_owned(), |attempt| attempt.0.to_string()),
+        text_or_placeholder(record.recovery_point.as_ref()),
+        record.attempt.map_or_else(
+            || UNKNOWN_VALUE_PLACEHOLDER.to_owned(),
+            |attempt| attempt.0.to_string()
+        ),
     );
     field("record", status);
-    field("lease", lease(&record.lease, now));
-    let order = or_nothing(record.order.as_ref());
+    field("lease", describe_lease(&record.lease, now));
+    let order = text_or_placeholder(record.order.as_ref());
     match triage.and_then(|is| is.orders.first()?.order_code.as_ref()) {
         Some(code) if code.as_str() != order => field("order", format!("{code} (id {order})")),
         Some(_) | None => field("order", order),
     }
     let payment = format!(
         "{} {} {}",
-        or_nothing(record.payment.as_ref()),
-        or_nothing(record.payment_status.as_ref()),
+        text_or_placeholder(record.payment.as_ref()),
+        text_or_placeholder(record.payment_status.as_ref()),
         record
             .money
             .as_ref()
@@ -52,15 +58,24 @@ pub fn page(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Tri
     field("payment", payment);
     let provider = format!(
         "{}, provider id {}, key {}",
-        or_nothing(record.provider.as_ref()),
-        or_nothing(record.provider_ref.as_ref()),
-        or_nothing(detail.provider_key.as_ref()),
+        text_or_placeholder(record.provider.as_ref()),
+        text_or_placeholder(record.provider_ref.as_ref()),
+        text_or_placeholder(detail.provider_key.as_ref()),
     );
     field("provider", provider);
-    field("first use", at(record.first_key_use, now));
-    field("last attempt", at(detail.last_attempt_at, now));
-    field("created", at(Some(record.created_at), now));
-    field("changed", at(Some(record.changed_at), now));
+    field("first use", format_time_with_age(record.first_key_use, now));
+    field(
+        "last attempt",
+        format_time_with_age(detail.last_attempt_at, now),
+    );
+    field(
+        "created",
+        format_time_with_age(Some(record.created_at), now),
+    );
+    field(
+        "changed",
+        format_time_with_age(Some(record.changed_at), now),
+    );
     field(
         "response",
         detail
@@ -78,10 +93,10 @@ pub fn page(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Tri
             sibling
                 .money
                 .as_ref()
-                .map_or_else(|| NOTHING.to_owned(), Money::to_string),
+                .map_or_else(|| UNKNOWN_VALUE_PLACEHOLDER.to_owned(), Money::to_string),
             sibling.scope,
             sibling.key,
-            or_nothing(sibling.provider_ref.as_ref()),
+            text_or_placeholder(sibling.provider_ref.as_ref()),
         );
         field("same order", message);
     }
@@ -91,68 +106,71 @@ pub fn page(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Tri
             format!("payment {other} has the same provider id"),
         );
     }
-    evidence(record_facts, &mut page);
-    timeline(record_facts, &mut page);
-    let next = record_facts.waiting_decision().map_or_else(
-        || step(&decision.step),
+    add_provider_lookups_section(record_facts, &mut page);
+    add_timeline_section(record_facts, &mut page);
+    let next = record_facts.decision_awaiting_service().map_or_else(
+        || describe_next_step(&decision.step),
         |waiting| {
             format!(
                 "wait. Decision {} is waiting for your service to {}, until {}.",
                 waiting.number,
-                waiting.task(),
-                time::dated(waiting.not_after, now)
+                waiting.service_task_text(),
+                time::format_time_dated_unless_today(waiting.not_after, now)
             )
         },
     );
-    page.text(format!("Next step: {next}"));
+    page.add_paragraph(format!("Next step: {next}"));
     page
 }
 
-fn or_nothing<T: ToString>(value: Option<&T>) -> String {
-    value.map_or_else(|| NOTHING.to_owned(), T::to_string)
+fn text_or_placeholder<T: ToString>(value: Option<&T>) -> String {
+    value.map_or_else(|| UNKNOWN_VALUE_PLACEHOLDER.to_owned(), T::to_string)
 }
 
-fn at(instant: Option<Instant>, now: Instant) -> String {
+fn format_time_with_age(instant: Option<Instant>, now: Instant) -> String {
     instant.map_or_else(
-        || NOTHING.to_owned(),
+        || UNKNOWN_VALUE_PLACEHOLDER.to_owned(),
         |instant| {
             format!(
                 "{} ({} ago)",
-                stamp(instant),
+                format_timestamp(instant),
                 time::format_duration(time::age(instant, now))
             )
         },
     )
 }
 
-fn lease(lease: &Lease, now: Instant) -> String {
-    let holder = or_nothing(lease.holder.as_ref());
+fn describe_lease(lease: &Lease, now: Instant) -> String {
+    let holder = text_or_placeholder(lease.holder.as_ref());
     match lease.until {
-        None => NOTHING.to_owned(),
+        None => UNKNOWN_VALUE_PLACEHOLDER.to_owned(),
         Some(until) if lease.is_live(now) => {
-            format!("LIVE until {}, held by {holder}", time::dated(until, now))
+            format!(
+                "LIVE until {}, held by {holder}",
+                time::format_time_dated_unless_today(until, now)
+            )
         }
         Some(until) => format!(
             "expired at {} (was held by {holder})",
-            time::dated(until, now)
+            time::format_time_dated_unless_today(until, now)
         ),
     }
 }
 
-fn evidence(record_facts: &RecordFacts, page: &mut Page) {
+fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut ExportDocument) {
     let all = &record_facts.evidence;
     let now = record_facts.at;
     if all.is_empty() {
-        page.text("Evidence: none. No look-up is stored.");
+        page.add_paragraph("Evidence: none. No look-up is stored.");
         return;
     }
-    page.section("Evidence, newest first");
+    page.add_section("Evidence, newest first");
     for one in all {
         let stored = one
             .id
             .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
         let (at, age) = (
-            time::dated(one.started_at, now),
+            time::format_time_dated_unless_today(one.started_at, now),
             time::format_duration(time::age(one.started_at, now)),
         );
         let mut message = format!(
@@ -163,12 +181,12 @@ fn evidence(record_facts: &RecordFacts, page: &mut Page) {
         if let Some(disputed) = &one.disputed {
             message = format!("{message}; DISPUTED by {disputed}");
         }
-        page.fact(&at, message);
+        page.add_labelled_value(&at, message);
         if let Some(calibration) = one
             .calibration()
             .filter(|state| *state != Calibration::Confirmed)
         {
-            page.fact(
+            page.add_labelled_value(
                 "",
                 format!(
                     "the provider account is not confirmed: {}",
@@ -179,9 +197,9 @@ fn evidence(record_facts: &RecordFacts, page: &mut Page) {
         match &one.outcome {
             LookupOutcome::Found { observed, .. } => {
                 for charge in observed {
-                    page.fact("", hit(charge));
-                    for detail in details(charge, &record_facts.detail) {
-                        page.fact("", format!("  {detail}"));
+                    page.add_labelled_value("", describe_found_charge(charge));
+                    for detail in charge_detail_lines(charge, &record_facts.detail) {
+                        page.add_labelled_value("", format!("  {detail}"));
                     }
                 }
             }
@@ -189,45 +207,45 @@ fn evidence(record_facts: &RecordFacts, page: &mut Page) {
                 absence: Absence::Consistent,
                 why,
             } => {
-                page.fact("", format!("reliable result: {why}"));
+                page.add_labelled_value("", format!("reliable result: {why}"));
             }
             LookupOutcome::NotFound {
                 absence: Absence::MayHaveMissed,
                 why,
             } => {
-                page.fact(
+                page.add_labelled_value(
                     "",
                     format!("this look-up does not prove that there is no charge: {why}"),
                 );
             }
-            LookupOutcome::Unreachable { why, .. } => page.fact("", why),
+            LookupOutcome::Unreachable { why, .. } => page.add_labelled_value("", why),
         }
     }
 }
 
-fn hit(charge: &Observed) -> String {
+fn describe_found_charge(charge: &Observed) -> String {
     format!(
         "{} {} ({}) {}, key {}, our reference {}",
         charge.provider_ref,
         charge.class,
         charge.raw,
         charge.money(),
-        or_nothing(charge.provider_key.as_ref()),
-        or_nothing(charge.reference.as_ref()),
+        text_or_placeholder(charge.provider_key.as_ref()),
+        text_or_placeholder(charge.reference.as_ref()),
     )
 }
 
 /// Returns further details of a charge, one per line.
-fn details(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
+fn charge_detail_lines(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
     let details = &charge.details;
     let mut lines = details.caveats.clone();
-    if charge.owner(detail) == ChargeOwner::Unnamed {
+    if charge.owning_payment_or_order(detail) == ChargeOwner::Unnamed {
         lines.push("unattributed: no id links this charge to this payment".to_owned());
     }
     if let (Class::Authorised, Some(expiry)) = (charge.class, details.hold_expires_at) {
         lines.push(format!(
             "the authorisation hold expires at {}",
-            stamp(expiry)
+            format_timestamp(expiry)
         ));
     }
     lines.extend(
@@ -253,21 +271,27 @@ fn details(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
             RefundState::Succeeded => "succeeded",
             RefundState::Failed => "FAILED",
         };
-        let id = or_nothing(refund.provider_ref.as_ref());
-        format!("refund {id} of {} {state}", or_nothing(amount.as_ref()))
+        let id = text_or_placeholder(refund.provider_ref.as_ref());
+        format!(
+            "refund {id} of {} {state}",
+            text_or_placeholder(amount.as_ref())
+        )
     }));
     lines
 }
 
-fn timeline(record_facts: &RecordFacts, page: &mut Page) {
+fn add_timeline_section(record_facts: &RecordWithHistory, page: &mut ExportDocument) {
     let Some(entries) = record_facts.timeline.value() else {
-        page.text(format!(
+        page.add_paragraph(format!(
             "Timeline: NOT KNOWN ({})",
-            record_facts.timeline.why_not().unwrap_or("no response")
+            record_facts
+                .timeline
+                .missing_value_reason()
+                .unwrap_or("no response")
         ));
         return;
     };
-    page.section("Timeline");
+    page.add_section("Timeline");
     let row = |entry: &TimelineEntry| {
         let more = [
             entry.detail.clone(),
@@ -276,21 +300,21 @@ fn timeline(record_facts: &RecordFacts, page: &mut Page) {
         ];
         let more = more.into_iter().flatten().collect::<Vec<_>>().join(" · ");
         vec![
-            stamp(entry.at),
+            format_timestamp(entry.at),
             entry.lane.clone(),
             entry.what.clone(),
             more,
         ]
     };
-    page.table(
+    page.add_table(
         &["UTC", "source", "event", "details"],
         entries.iter().map(row).collect(),
     );
 }
 
-/// Describes the next step in a sentence.
-pub fn step(step: &Step) -> String {
-    let title = action::resume_title(step);
+/// Describes the next recovery step in a sentence.
+pub fn describe_next_step(step: &Step) -> String {
+    let title = action::recovery_step_title(step);
     match step {
         Step::Refuse(refusal) => format!("{title}. {} {}", refusal.why, refusal.way_out),
         Step::NothingToDo => format!("{title}."),
@@ -298,7 +322,7 @@ pub fn step(step: &Step) -> String {
         Step::Wait { why, look_again } => {
             format!(
                 "{title}. {why} Look it up again at {}.",
-                time::clock(*look_again)
+                time::format_time_of_day(*look_again)
             )
         }
         Step::Adopt { charge } => {

@@ -1,34 +1,33 @@
 //! Finds the records that match what the customer provided.
 
-use super::gather::shell_argument;
+use super::gather::quote_shell_argument;
 use crate::cli::out::Failure;
 use engine::clock;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use store::postgres::PgStore;
-use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
-use triage::search_term::{SearchTerms, unused_sentence};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, SearchMatchKind};
+use triage::search_term::{SearchTermQueue, unused_terms_message};
 
 /// The most orders of one customer that one verdict covers.
-pub const MOST_ORDERS: usize = 10;
+pub const MAX_ORDERS_PER_VERDICT: usize = 10;
 
-/// The reason why a search produced no case.
+/// The reason why a search did not yield a support case to triage.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Refused {
+pub(super) enum TriageSearchError {
     Nothing(String),
     /// Nothing matches as it was typed, and other spellings could not be searched for.
     NoExactMatch(String),
-    /// Several records match, so the user must choose.
-    /// The second list has the terms that were not used.
-    Several(Vec<Candidate>, Vec<String>),
+    /// Several records match, so the user must choose. The second list has the search terms that were not used.
+    Several(Vec<PaymentSearchMatch>, Vec<String>),
     /// The search could not be completed.
     NotKnown(String),
 }
 
-impl Refused {
+impl TriageSearchError {
     /// Returns the reason as a message.
-    pub(super) fn why(&self) -> String {
+    pub(super) fn message_text(&self) -> String {
         match self {
             Self::Nothing(what) => format!(
                 "Nothing was found for {what:?}. Search for an order, payment, key, \
@@ -49,30 +48,30 @@ impl Refused {
     }
 
     /// Returns the possible matches.
-    pub(super) fn candidates(&self) -> &[Candidate] {
+    pub(super) fn candidates(&self) -> &[PaymentSearchMatch] {
         match self {
             Self::Several(candidates, _) => candidates,
             Self::Nothing(_) | Self::NoExactMatch(_) | Self::NotKnown(_) => &[],
         }
     }
 
-    /// Returns the terms of the search text on which the candidates do not rest.
-    pub(super) fn unused(&self) -> &[String] {
+    /// Returns the terms of the search text that were not used to find the candidates.
+    pub(super) fn unused_search_terms(&self) -> &[String] {
         match self {
             Self::Several(_, unused) => unused,
             Self::Nothing(_) | Self::NoExactMatch(_) | Self::NotKnown(_) => &[],
         }
     }
 
-    /// Converts the reason into an error that says how to continue.
+    /// Converts the search error into a command failure whose message says how to continue.
     pub(super) fn into_failure(self) -> Failure {
-        let mut message = vec![self.why()];
-        message.extend(self.candidates().iter().map(candidate));
-        message.extend(unused_sentence(self.unused()));
+        let mut message = vec![self.message_text()];
+        message.extend(self.candidates().iter().map(format_command_to_pick_match));
+        message.extend(unused_terms_message(self.unused_search_terms()));
         if self
             .candidates()
             .iter()
-            .any(|one| one.matched != Matched::Id)
+            .any(|one| one.matched != SearchMatchKind::Id)
         {
             message.push(
                 "A match by amount, date or word may belong to another customer. Confirm the \
@@ -81,14 +80,14 @@ impl Refused {
             );
         }
         match self {
-            Self::Nothing(_) | Self::Several(..) => Failure::finding(message.join("\n")),
+            Self::Nothing(_) | Self::Several(..) => Failure::problem_or_refusal(message.join("\n")),
             Self::NoExactMatch(_) | Self::NotKnown(_) => Failure::not_known(message.join("\n")),
         }
     }
 }
 
-/// Formats the command that selects a candidate, with the details that distinguish it.
-fn candidate(one: &Candidate) -> String {
+/// Formats the `unstuck triage` command that selects one search match, with the details that distinguish that match.
+fn format_command_to_pick_match(one: &PaymentSearchMatch) -> String {
     let order = one.order_number().map_or("-", |order| order.as_str());
     let money = one
         .money
@@ -99,11 +98,11 @@ fn candidate(one: &Candidate) -> String {
         .map(|at| at.format(", %Y-%m-%d %H:%MZ").to_string())
         .unwrap_or_default();
     let name = match &one.names.order_code {
-        Some(code) if !one.has_record() => shell_argument(code.as_str()),
+        Some(code) if !one.has_idempotency_record() => quote_shell_argument(code.as_str()),
         Some(_) | None => format!(
             "{} --scope {}",
-            shell_argument(one.id.key.as_str()),
-            shell_argument(one.id.scope.as_str())
+            quote_shell_argument(one.id.key.as_str()),
+            quote_shell_argument(one.id.scope.as_str())
         ),
     };
     format!(
@@ -112,66 +111,67 @@ fn candidate(one: &Candidate) -> String {
     )
 }
 
-/// Whether everything that matches was read.
+/// Whether all rows that match a search were read, or the list was cut off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Read {
+enum MatchCompleteness {
     Whole,
     Cut,
 }
 
-/// Finds the matching records, one for each order. Every search term is tried, in the order of
-/// [`SearchTerms`]. `unused` gets those on which the result does not rest, masked.
-pub(super) async fn find(
+/// Finds the matching records, one for each order. Every search term is tried, in the order of [`SearchTermQueue`]. The
+/// terms that were not used for the result are masked and added to `unused`.
+pub(super) async fn find_matching_records(
     store: &PgStore,
     what: &str,
     scope: Option<&str>,
     unused: &mut Vec<String>,
-) -> Result<Vec<RecordId>, Refused> {
-    let mut trail = SearchTerms::from_text(what, clock::now().0);
-    let (candidates, read) = candidates(store, &mut trail, what, scope).await?;
+) -> Result<Vec<RecordId>, TriageSearchError> {
+    let mut trail = SearchTermQueue::from_text(what, clock::now().0);
+    let (candidates, read) = search_candidates(store, &mut trail, what, scope).await?;
     if !candidates.is_empty() {
-        let mut masks = Masks::default();
+        let mut masks = SensitiveDataMasker::default();
         unused.extend(
             trail
-                .unused()
+                .unused_terms()
                 .iter()
-                .map(|term| masks.hide(term).into_owned()),
+                .map(|term| masks.mask_text(term).into_owned()),
         );
     }
     if candidates.is_empty()
-        && let Err(warning) = store.sees_all_rows().await
+        && let Err(warning) = store.ensure_all_rows_visible().await
     {
-        return Err(Refused::NotKnown(format!(
+        return Err(TriageSearchError::NotKnown(format!(
             "it is not certain whether anything matches {what:?}. {warning}"
         )));
     }
-    choose(candidates, read, what, unused)
+    choose_records_to_triage(candidates, read, what, unused)
 }
 
-async fn candidates(
+async fn search_candidates(
     store: &PgStore,
-    trail: &mut SearchTerms,
+    trail: &mut SearchTermQueue,
     what: &str,
     scope: Option<&str>,
-) -> Result<(Vec<Candidate>, Read), Refused> {
-    let mut found: Vec<Candidate> = Vec::new();
-    let mut read = Read::Whole;
+) -> Result<(Vec<PaymentSearchMatch>, MatchCompleteness), TriageSearchError> {
+    let mut found: Vec<PaymentSearchMatch> = Vec::new();
+    let mut read = MatchCompleteness::Whole;
     while let Some(clue) = trail.next(found.len()) {
-        let mut page = match store.find(&clue).await {
+        let mut page = match store.search_payments(&clue).await {
             Ok(page) => page,
             Err(StoreError::TimedOut { .. }) if trail.skip_after_timeout() => continue,
-            Err(error) => return Err(Refused::NotKnown(error.to_string())),
+            Err(error) => return Err(TriageSearchError::NotKnown(error.to_string())),
         };
-        if page.len() >= MOST_CANDIDATES {
-            read = Read::Cut;
+        if page.len() >= MAX_SEARCH_CANDIDATES {
+            read = MatchCompleteness::Cut;
         }
         // A key with its scope is how a candidate is chosen. As a number, it may also be another row's order or customer.
-        let is_chosen =
-            |one: &Candidate| one.id.key.as_str() == what && Some(one.id.scope.as_str()) == scope;
+        let is_chosen = |one: &PaymentSearchMatch| {
+            one.id.key.as_str() == what && Some(one.id.scope.as_str()) == scope
+        };
         if page.iter().any(is_chosen) {
             page.retain(is_chosen);
         }
-        for one in trail.check(page) {
+        for one in trail.filter_results(page) {
             let wanted = scope.is_none_or(|scope| one.id.scope.as_str() == scope);
             // Two words of one sentence may name the same purchase.
             if wanted && !found.iter().any(|known| known.id == one.id) {
@@ -179,48 +179,49 @@ async fn candidates(
             }
         }
     }
-    match trail.gap() {
-        Some(gap) if found.is_empty() => Err(Refused::NoExactMatch(gap)),
+    match trail.incomplete_search_warning() {
+        Some(gap) if found.is_empty() => Err(TriageSearchError::NoExactMatch(gap)),
         Some(_) | None => Ok((found, read)),
     }
 }
 
-/// Chooses among the rows that a provider's charge leads to.
-pub(super) fn choose_for_charge(
-    candidates: &[Candidate],
+/// Chooses the records of a support case from the database rows that match a provider's charge.
+pub(super) fn choose_records_for_charge(
+    candidates: &[PaymentSearchMatch],
     what: &str,
     scope: Option<&str>,
-) -> Result<Vec<RecordId>, Refused> {
-    let is_wanted = |one: &&Candidate| scope.is_none_or(|scope| one.id.scope.as_str() == scope);
-    choose(
+) -> Result<Vec<RecordId>, TriageSearchError> {
+    let is_wanted =
+        |one: &&PaymentSearchMatch| scope.is_none_or(|scope| one.id.scope.as_str() == scope);
+    choose_records_to_triage(
         candidates.iter().filter(is_wanted).cloned().collect(),
-        Read::Whole,
+        MatchCompleteness::Whole,
         what,
         &[],
     )
 }
 
-/// The records of one order, or of all orders of one customer, form one case. Scopes are never
-/// mixed. An amount, a date or a word identifies nobody, so the user must choose even if there is
-/// only one match.
-fn choose(
-    candidates: Vec<Candidate>,
-    read: Read,
+/// Chooses the records of a support case from the search matches. The records of one order, or of all orders of one
+/// customer, form one case. Scopes are never mixed. An amount, a date or a word identifies nobody, so the user must
+/// choose even if there is only one match.
+fn choose_records_to_triage(
+    candidates: Vec<PaymentSearchMatch>,
+    read: MatchCompleteness,
     what: &str,
     unused: &[String],
-) -> Result<Vec<RecordId>, Refused> {
+) -> Result<Vec<RecordId>, TriageSearchError> {
     let Some(first) = candidates.first().cloned() else {
         return Err(match read {
-            Read::Whole => Refused::Nothing(what.to_owned()),
-            Read::Cut => Refused::NotKnown(format!(
-                "{what:?} has more than {MOST_CANDIDATES} matches, and none of the first \
+            MatchCompleteness::Whole => TriageSearchError::Nothing(what.to_owned()),
+            MatchCompleteness::Cut => TriageSearchError::NotKnown(format!(
+                "{what:?} has more than {MAX_SEARCH_CANDIDATES} matches, and none of the first \
                  ones is in that scope. Search by the key instead."
             )),
         });
     };
-    let mut orders: Vec<&Candidate> = Vec::new();
+    let mut orders: Vec<&PaymentSearchMatch> = Vec::new();
     for one in &candidates {
-        let same = |known: &&Candidate| {
+        let same = |known: &&PaymentSearchMatch| {
             known.id == one.id
                 || (known.id.scope == one.id.scope
                     && known.order.is_some()
@@ -230,12 +231,15 @@ fn choose(
             orders.push(one);
         }
     }
-    let named = read == Read::Whole && candidates.iter().all(|one| one.matched == Matched::Id);
+    let named = read == MatchCompleteness::Whole
+        && candidates
+            .iter()
+            .all(|one| one.matched == SearchMatchKind::Id);
     let customer = candidates
         .iter()
         .all(|one| one.why == "customer" && one.id.scope == first.id.scope);
-    if named && (orders.len() == 1 || (customer && orders.len() <= MOST_ORDERS)) {
+    if named && (orders.len() == 1 || (customer && orders.len() <= MAX_ORDERS_PER_VERDICT)) {
         return Ok(orders.into_iter().map(|one| one.id.clone()).collect());
     }
-    Err(Refused::Several(candidates, unused.to_vec()))
+    Err(TriageSearchError::Several(candidates, unused.to_vec()))
 }

@@ -4,46 +4,48 @@
 use std::sync::Arc;
 
 use super::args::TriageArgs;
-use super::find::{Refused, choose_for_charge, find};
+use super::find::{TriageSearchError, choose_records_for_charge, find_matching_records};
 use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
 use engine::account::Account;
-use engine::inquiry::{Inquiry, look_up};
+use engine::inquiry::{SupportCaseData, look_up_support_case_payments};
 use payments::ids::RecordId;
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::policy::Context;
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 use store::postgres::PgStore;
-use triage::case::{Case, LookupSummary};
-use triage::inquiry::{KeyFile, lookup_summary};
-use triage::verdict::{Triage, judge};
+use triage::case::{Case, ProviderLookupSummary};
+use triage::inquiry::{KeyRecordAndLookups, summarise_provider_lookups};
+use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 
-/// A case with its verdict, and the connections that it came from.
-pub(super) struct Gathered {
+/// A support case with its triage verdict, and the database and provider connections that it came from.
+pub(super) struct TriagedSupportCase {
     pub id: RecordId,
     /// The command that reproduces this verdict.
     command: String,
     pub case: Case,
-    pub triage: Triage,
+    pub triage: SupportCaseVerdict,
     pub store: Arc<PgStore>,
     pub providers: Vec<Arc<Account>>,
     pub context: Context,
-    /// A message for each look-up that failed or proved nothing.
+    /// A message for each provider look-up that failed or proved nothing.
     pub unanswered: Vec<String>,
-    /// The terms of the search text on which the case does not rest.
+    /// The terms of the search text that were not used to find the case.
     pub unused: Vec<String>,
 }
 
-impl Gathered {
+impl TriagedSupportCase {
     /// Returns the command that reproduces the verdict, with personal data masked.
-    pub(super) fn link(&self) -> String {
-        Masks::default().hide_in_id(&self.command).into_owned()
+    pub(super) fn masked_command(&self) -> String {
+        SensitiveDataMasker::default()
+            .mask_personal_data_in_id(&self.command)
+            .into_owned()
     }
 }
 
 /// Quotes a word for a shell, if necessary.
-pub(super) fn shell_argument(text: &str) -> String {
+pub(super) fn quote_shell_argument(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,".contains(c);
     if !text.is_empty() && !text.starts_with('-') && text.chars().all(plain) {
         text.to_owned()
@@ -52,50 +54,50 @@ pub(super) fn shell_argument(text: &str) -> String {
     }
 }
 
-/// The extent of a search.
+/// Whether a triage search covers only our database or also the provider's charges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Search {
+pub(super) enum TriageSearchExtent {
     Database,
-    /// The provider is also asked about an id that no row stores.
+    /// The provider is also asked about an id that no database row stores.
     Provider,
-    /// A charge that matches no row also gets a verdict.
+    /// A provider charge that matches no database row also gets a verdict.
     AnyCharge,
 }
 
-/// Finds and reads the case, looks it up if requested, and returns it with its verdict.
-pub(super) async fn gather(
+/// Finds and reads a support case, looks up its payments at the provider if requested, and returns it with its verdict.
+pub(super) async fn find_and_triage_case(
     args: &TriageArgs,
     what: &str,
-    search: Search,
+    search: TriageSearchExtent,
     settings: &Settings,
-    variable: Variable<'_>,
-) -> Result<Gathered, Refused> {
-    let store =
-        connect::patient_store(settings).map_err(|error| Refused::NotKnown(error.to_string()))?;
+    variable: EnvVarReader<'_>,
+) -> Result<TriagedSupportCase, TriageSearchError> {
+    let store = connect::build_store_for_command(settings)
+        .map_err(|error| TriageSearchError::NotKnown(error.to_string()))?;
     let store: Arc<PgStore> = Arc::new(store);
     let asks = args.lookup || args.refunds.is_some();
     let (providers, mut unanswered) = if asks {
-        connect::open_accounts(settings, &store, variable)
+        connect::open_provider_accounts(settings, &store, variable)
     } else {
         Default::default()
     };
     let scope = args.scope.as_deref();
-    let context = settings.context();
+    let context = settings.safety_check_context();
     let mut unused = Vec::new();
-    let (ids, charge) = match find(&store, what, scope, &mut unused).await {
-        Err(no_match @ (Refused::Nothing(_) | Refused::NoExactMatch(_)))
-            if asks && search != Search::Database =>
+    let (ids, charge) = match find_matching_records(&store, what, scope, &mut unused).await {
+        Err(no_match @ (TriageSearchError::Nothing(_) | TriageSearchError::NoExactMatch(_)))
+            if asks && search != TriageSearchExtent::Database =>
         {
-            let found = provider_id::find(&store, &providers, what)
+            let found = provider_id::find_charge_named_in_text(&store, &providers, what)
                 .await?
                 .ok_or(no_match)?;
-            if found.candidates.is_empty() && search == Search::AnyCharge {
-                let case = provider_id::case_without_rows(&found, what);
+            if found.candidates.is_empty() && search == TriageSearchExtent::AnyCharge {
+                let case = provider_id::case_for_unmatched_charge(&found, what);
                 let name = found.charge.provider_ref.as_str();
-                return Ok(Gathered {
+                return Ok(TriagedSupportCase {
                     id: RecordId::new(found.provider.as_str(), name),
-                    command: format!("unstuck triage {} --lookup", shell_argument(name)),
-                    triage: judge(&case),
+                    command: format!("unstuck triage {} --lookup", quote_shell_argument(name)),
+                    triage: decide_support_case_verdict(&case),
                     case,
                     store,
                     providers,
@@ -104,12 +106,12 @@ pub(super) async fn gather(
                     unused,
                 });
             }
-            let ids = choose_for_charge(&found.candidates, what, scope)?;
-            (ids, Some(provider_id::charge_row(&found)))
+            let ids = choose_records_for_charge(&found.candidates, what, scope)?;
+            (ids, Some(provider_id::convert_found_charge(&found)))
         }
         ids => (ids?, None),
     };
-    let (mut inquiry, id) = read(&store, &ids, what).await?;
+    let (mut inquiry, id) = read_support_case_for_records(&store, &ids, what).await?;
     // The order's own look-up may miss the charge that was searched for, which must be part of the
     // verdict.
     if let Some(charge) = charge {
@@ -119,7 +121,7 @@ pub(super) async fn gather(
     }
     if asks {
         let inquiries = std::slice::from_mut(&mut inquiry);
-        look_up(
+        look_up_support_case_payments(
             &store,
             &providers,
             &settings.operator,
@@ -128,17 +130,17 @@ pub(super) async fn gather(
         )
         .await;
     }
-    let (mut case, triage) = inquiry.answer(&context);
-    case.lookup = asks.then(|| summarise(&inquiry, &case, &context));
-    if let Some(at) = case.began_at() {
+    let (mut case, triage) = inquiry.triage_verdict(&context);
+    case.lookup = asks.then(|| summarise_new_lookups(&inquiry, &case, &context));
+    if let Some(at) = case.first_payment_time() {
         // Without the zone, the reply names its day in UTC and says so.
-        case.zone = store.shop_zone(at).await.unwrap_or_default();
+        case.zone = store.shop_time_zone(at).await.unwrap_or_default();
     }
-    Ok(Gathered {
+    Ok(TriagedSupportCase {
         command: format!(
             "unstuck triage {} --scope {}",
-            shell_argument(id.key.as_str()),
-            shell_argument(id.scope.as_str())
+            quote_shell_argument(id.key.as_str()),
+            quote_shell_argument(id.scope.as_str())
         ),
         id,
         case,
@@ -151,17 +153,17 @@ pub(super) async fn gather(
     })
 }
 
-/// Reads the case of the records, and returns it with the first of them.
-async fn read(
+/// Reads the triage case of the given records, and returns it with the id of the first record.
+async fn read_support_case_for_records(
     store: &PgStore,
     ids: &[RecordId],
     what: &str,
-) -> Result<(Inquiry, RecordId), Refused> {
-    let read = Inquiry::read(store, ids)
+) -> Result<(SupportCaseData, RecordId), TriageSearchError> {
+    let read = SupportCaseData::read_for_idempotency_records(store, ids)
         .await
-        .map_err(|error| Refused::NotKnown(error.to_string()))?;
+        .map_err(|error| TriageSearchError::NotKnown(error.to_string()))?;
     let (Some(mut inquiry), Some(id)) = (read, ids.first().cloned()) else {
-        return Err(Refused::NotKnown(format!(
+        return Err(TriageSearchError::NotKnown(format!(
             "{what:?} was found, but is not linked to a payment. Search by the order or the \
              payment instead."
         )));
@@ -170,12 +172,16 @@ async fn read(
     Ok((inquiry, id))
 }
 
-/// Summarises the look-ups that were just made. Stored ones are left out.
-fn summarise(inquiry: &Inquiry, case: &Case, context: &Context) -> LookupSummary {
-    let keys = inquiry.keys.iter().map(|key| KeyFile {
+/// Summarises the provider look-ups that were just made. Stored ones are left out.
+fn summarise_new_lookups(
+    inquiry: &SupportCaseData,
+    case: &Case,
+    context: &Context,
+) -> ProviderLookupSummary {
+    let keys = inquiry.keys.iter().map(|key| KeyRecordAndLookups {
         id: &key.id,
         detail: key.facts.as_ref().map(|facts| &facts.detail),
         evidence: &key.asked,
     });
-    lookup_summary(case, &keys.collect::<Vec<_>>(), context)
+    summarise_provider_lookups(case, &keys.collect::<Vec<_>>(), context)
 }

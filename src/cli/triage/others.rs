@@ -4,16 +4,16 @@
 use serde_json::json;
 
 use super::args::TriageArgs;
-use super::gather::Gathered;
+use super::gather::TriagedSupportCase;
+use crate::cli::format_timestamp;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::stamp;
 use payments::money::Totals;
 use payments::time::Instant;
-use triage::others::{MOST_OTHERS, Other};
+use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::verdict::{Cause, Verdict};
 
 /// Returns the record's id, or the provider id of a charge that is not in our database.
-fn name(other: &Other) -> String {
+fn record_or_charge_id(other: &AffectedPurchase) -> String {
     let theirs = || {
         other
             .provider_ref
@@ -24,45 +24,50 @@ fn name(other: &Other) -> String {
 }
 
 /// All orders affected by one cause since a given time.
-struct Found {
+struct AffectedOrders {
     cause: Cause,
     since: Instant,
-    others: Vec<Other>,
+    others: Vec<AffectedPurchase>,
     now: Instant,
 }
 
-pub(super) fn no_cause(verdict: Verdict) -> Failure {
-    Failure::finding(format!(
+pub(super) fn verdict_has_no_cause_failure(verdict: Verdict) -> Failure {
+    Failure::problem_or_refusal(format!(
         "The verdict is {}, so there is no cause by which to search for other affected \
          orders.",
         verdict.as_str()
     ))
 }
 
-pub(super) fn database_time(gathered: &Gathered) -> Result<Instant, Failure> {
+pub(super) fn database_time(gathered: &TriagedSupportCase) -> Result<Instant, Failure> {
     let now = gathered.case.now;
-    now.ok_or_else(|| Failure::no_answer("the database did not report its current time."))
+    now.ok_or_else(|| Failure::result_undetermined("the database did not report its current time."))
 }
 
-/// Finds the affected orders, or returns why that is not possible.
-async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> {
+/// Finds the other orders that are affected by the same cause as this verdict, or returns why that is not possible.
+async fn find_affected_orders(
+    args: &TriageArgs,
+    gathered: &TriagedSupportCase,
+) -> Result<AffectedOrders, Failure> {
     let is = &gathered.triage;
-    let cause = is.cause.ok_or_else(|| no_cause(is.verdict))?;
+    let cause = is
+        .cause
+        .ok_or_else(|| verdict_has_no_cause_failure(is.verdict))?;
     if cause == Cause::Unknown {
-        return Err(Failure::no_answer(
+        return Err(Failure::result_undetermined(
             "other double charges cannot be searched for, because the cause of this double \
              charge is not known. --refunds FILE lists the charges to refund for this order \
              alone.",
         ));
     }
     let now = database_time(gathered)?;
-    let since = args.since.from(now);
+    let since = args.since.resolve_start_time(now);
     let others = gathered
         .store
-        .others(cause, since)
+        .find_orders_with_same_cause(cause, since)
         .await
-        .map_err(Failure::no_answer)?;
-    Ok(Found {
+        .map_err(Failure::result_undetermined)?;
+    Ok(AffectedOrders {
         cause,
         since,
         others,
@@ -71,24 +76,24 @@ async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> 
 }
 
 /// Lists the affected orders, with the total per currency.
-pub(super) async fn list(
+pub(super) async fn list_affected_orders(
     args: &TriageArgs,
-    gathered: &Gathered,
+    gathered: &TriagedSupportCase,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let Found {
+    let AffectedOrders {
         cause,
         since,
         others,
         now,
-    } = find(args, gathered).await?;
+    } = find_affected_orders(args, gathered).await?;
     let at_risk: Totals = others
         .iter()
         .filter_map(|other| other.at_risk.clone())
         .collect();
-    let cut = others.len() >= MOST_OTHERS;
+    let cut = others.len() >= MAX_AFFECTED_PURCHASES;
     if args.form.json {
-        out.json(
+        out.print_json(
             &json!({"cause": cause, "since": since, "as_of": now, "cut": cut, "at_risk": at_risk, "others": others}),
         );
         return Ok(ExitCode::Ok);
@@ -99,12 +104,12 @@ pub(super) async fn list(
         ("", "")
     };
     let (count, day) = (others.len(), since.format("%Y-%m-%d %H:%MZ"));
-    out.line(&format!(
+    out.print_line(&format!(
         "{count}{more} with the same cause since {day}: {}.",
         cause.as_str()
     ));
     if !at_risk.is_empty() {
-        out.line(&format!("At risk: {least}{at_risk}"));
+        out.print_line(&format!("At risk: {least}{at_risk}"));
     }
     for other in &others {
         let order = other.order.as_ref().map_or("-", |order| order.as_str());
@@ -112,10 +117,10 @@ pub(super) async fn list(
             .at_risk
             .as_ref()
             .map_or_else(|| "-".to_owned(), ToString::to_string);
-        out.line(&format!(
+        out.print_line(&format!(
             "  {}  {}  order {order}  {money}  {}",
-            stamp(other.at),
-            name(other),
+            format_timestamp(other.at),
+            record_or_charge_id(other),
             other.what
         ));
     }

@@ -2,47 +2,49 @@
 
 use std::sync::Arc;
 
-use super::find::Refused;
+use super::find::TriageSearchError;
 use engine::account::Account;
 use engine::find_charge::{FoundCharge, find_charge};
 use payments::evidence::Class;
 use store::postgres::PgStore;
-use triage::case::{Case, Charge, LookupResult, LookupSummary};
-use triage::search_term::provider_ids_in;
+use triage::case::{Case, Charge, ProviderLookupResult, ProviderLookupSummary};
+use triage::search_term::extract_provider_ids;
 
 /// Returns the first charge in the text that a provider knows.
-pub(super) async fn find(
+pub(super) async fn find_charge_named_in_text(
     store: &PgStore,
     providers: &[Arc<Account>],
     what: &str,
-) -> Result<Option<FoundCharge>, Refused> {
-    for id in provider_ids_in(what) {
+) -> Result<Option<FoundCharge>, TriageSearchError> {
+    for id in extract_provider_ids(what) {
         let found = Box::pin(find_charge(store, providers, &id)).await;
-        if let Some(found) = found.map_err(|error| Refused::NotKnown(error.to_string()))? {
+        if let Some(found) =
+            found.map_err(|error| TriageSearchError::NotKnown(error.to_string()))?
+        {
             return Ok(Some(found));
         }
     }
     Ok(None)
 }
 
-/// The charge as a row of a case.
-pub(super) fn charge_row(found: &FoundCharge) -> Charge {
+/// Converts a charge that was found at the provider into a charge of a support case.
+pub(super) fn convert_found_charge(found: &FoundCharge) -> Charge {
     Charge {
         asked_at: Some(found.asked_at),
         ..Charge::from(&found.charge)
     }
 }
 
-/// The case of a charge that no row belongs to.
-pub(super) fn case_without_rows(found: &FoundCharge, what: &str) -> Case {
+/// Builds the support case for a provider charge that matches no row in our database.
+pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Case {
     let mut case = Case {
         asked: Some(what.to_owned()),
         now: Some(found.asked_at),
         payments: Some(Vec::new()),
         charges: Some(Vec::new()),
         calibration: Some(found.calibration.clone()),
-        lookup: Some(LookupSummary {
-            outcome: LookupResult::Found,
+        lookup: Some(ProviderLookupSummary {
+            outcome: ProviderLookupResult::Found,
             counts_as_proof: false,
         }),
         ..Case::default()
@@ -55,10 +57,10 @@ pub(super) fn case_without_rows(found: &FoundCharge, what: &str) -> Case {
             "no payment row has this order, so the charge may belong to another application";
         case.charges = Some(vec![Charge {
             warning: Some(warning.to_owned()),
-            ..charge_row(found)
+            ..convert_found_charge(found)
         }]);
     } else {
-        case.unattributed.push(charge_row(found));
+        case.unattributed.push(convert_found_charge(found));
     }
     case
 }

@@ -3,21 +3,21 @@
 
 use std::path::Path;
 
-use super::gather::Gathered;
+use super::gather::TriagedSupportCase;
 use super::others;
-use super::write_new;
+use super::write_new_file;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::shell::refund_sheet;
-use engine::refunds::{self, OtherCustomers};
-use triage::refunds::LeftOut;
+use engine::refunds::{self, AffectedCustomerSearch};
+use triage::refunds::RefundExclusionReason;
 use triage::verdict::Verdict;
 
 /// The most orders that are listed among those that need no action.
-const NAMED: usize = 10;
+const MAX_LISTED_NO_ACTION_ORDERS: usize = 10;
 
 /// Refuses a file name that cannot be used. Asking the provider can take minutes, so this comes first.
-pub(super) fn check_name(file: &Path) -> Result<(), Failure> {
+pub(super) fn check_output_file_name(file: &Path) -> Result<(), Failure> {
     let folder = file
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
@@ -31,10 +31,10 @@ pub(super) fn check_name(file: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) async fn write(
+pub(super) async fn write_refunds_file(
     args: &TriageArgs,
     file: &Path,
-    gathered: &Gathered,
+    gathered: &TriagedSupportCase,
     out: &mut Out<'_>,
 ) -> CommandResult {
     let verdict = gathered.triage.verdict;
@@ -44,67 +44,81 @@ pub(super) async fn write(
         Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
     );
     if cause.is_none() && needs_no_refund {
-        return Err(others::no_cause(verdict));
+        return Err(others::verdict_has_no_cause_failure(verdict));
     }
-    let since = args.since.from(others::database_time(gathered)?);
-    let covered = OtherCustomers::search(&gathered.store, cause, since)
+    let since = args
+        .since
+        .resolve_start_time(others::database_time(gathered)?);
+    let covered = AffectedCustomerSearch::search(&gathered.store, cause, since)
         .await
-        .map_err(Failure::no_answer)?;
-    let others = covered.others();
+        .map_err(Failure::result_undetermined)?;
+    let others = covered.affected_customers();
     if others.len() > 1 {
-        out.error(&format!(
+        out.print_error(&format!(
             "Asking the provider about {} purchases …",
             others.len()
         ));
     }
-    let Gathered {
+    let TriagedSupportCase {
         store,
         providers,
         context,
         id,
         ..
     } = gathered;
-    let found = refunds::find(store, providers, context, others, id)
+    let found = refunds::find_due_refunds(store, providers, context, others, id)
         .await
-        .map_err(Failure::no_answer)?;
-    write_new(file, &refund_sheet::sheet(&found).csv())?;
-    out.line(&refund_sheet::sentence(&found, &covered));
+        .map_err(Failure::result_undetermined)?;
+    write_new_file(
+        file,
+        &refund_sheet::build_refund_export_table(&found).masked_csv(),
+    )?;
+    out.print_line(&refund_sheet::refund_summary_sentence(&found, &covered));
     let covers = match (cause, &covered) {
-        (Some(cause), OtherCustomers::Searched(_)) => {
+        (Some(cause), AffectedCustomerSearch::Searched(_)) => {
             format!(
                 "{}, since {}",
                 cause.as_str(),
                 since.format("%Y-%m-%d %H:%MZ")
             )
         }
-        (None, _) | (_, OtherCustomers::NotSearched(_)) => {
+        (None, _) | (_, AffectedCustomerSearch::NotSearched(_)) => {
             "only the order that you searched for".to_owned()
         }
     };
-    out.line(&format!("{} covers: {covers}.", file.display()));
+    out.print_line(&format!("{} covers: {covers}.", file.display()));
     for (why, words, most) in [
-        (LeftOut::NotTwice, "charged once or already refunded", NAMED),
         (
-            LeftOut::InDoubt,
+            RefundExclusionReason::NotTwice,
+            "charged once or already refunded",
+            MAX_LISTED_NO_ACTION_ORDERS,
+        ),
+        (
+            RefundExclusionReason::InDoubt,
             "in doubt (check each with unstuck triage ORDER --lookup)",
             usize::MAX,
         ),
     ] {
-        let left = found.left_out(why);
+        let left = found.excluded_orders(why);
         if !left.is_empty() {
             let dots = if left.len() > most { ", …" } else { "" };
-            out.line(&format!(
+            out.print_line(&format!(
                 "Left out because {words}: {} ({}{dots})",
                 left.len(),
                 left.get(..most).unwrap_or(left).join(", ")
             ));
         }
     }
-    Ok(if matches!(covered, OtherCustomers::NotSearched(_)) {
-        ExitCode::NotKnown
-    } else if found.left_out(LeftOut::InDoubt).is_empty() {
-        ExitCode::Ok
-    } else {
-        ExitCode::Finding
-    })
+    Ok(
+        if matches!(covered, AffectedCustomerSearch::NotSearched(_)) {
+            ExitCode::NotKnown
+        } else if found
+            .excluded_orders(RefundExclusionReason::InDoubt)
+            .is_empty()
+        {
+            ExitCode::Ok
+        } else {
+            ExitCode::Finding
+        },
+    )
 }

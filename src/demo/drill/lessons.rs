@@ -1,23 +1,27 @@
 //! The lesson of each incident: the task, and the rules that detect the
 //! mistake.
 
-use console::world::lesson::{Caught, Job};
+use console::world::lesson::{DrillGoal, IncidentDetectionRule};
 
-/// The parts that a lesson adds to its incident.
-pub struct Plan {
-    /// The user's task.
-    pub job: Job,
+/// The user's task and the detecting rules, which turn a simulated incident into a training drill.
+pub struct DrillDefinition {
+    /// The task that the user has to complete in the training drill.
+    pub job: DrillGoal,
     /// The rules that detect the incident, or the most common mistake in handling it.
-    pub caught_by: Vec<Caught>,
+    pub caught_by: Vec<IncidentDetectionRule>,
 }
 
-type Row = (&'static str, Job, &'static [(&'static str, &'static str)]);
+type DrillDefinitionRow = (
+    &'static str,
+    DrillGoal,
+    &'static [(&'static str, &'static str)],
+);
 
-/// One row per incident. For an incident without a row, the task is to understand it.
-const PLANS: &[Row] = &[
+/// The training drill of each simulated incident. For an incident that is not listed, the task is to understand it.
+const DRILL_DEFINITIONS: &[DrillDefinitionRow] = &[
     (
         "oom-kill",
-        Job::Finish,
+        DrillGoal::Finish,
         &[
             (
                 "I5",
@@ -31,7 +35,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "slow-provider",
-        Job::Finish,
+        DrillGoal::Finish,
         &[(
             "I12",
             "This rule is violated when a timeout was stored as a failure, but the \
@@ -40,7 +44,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "cron-deletes-keys",
-        Job::Understand,
+        DrillGoal::Understand,
         &[
             (
                 "I5",
@@ -54,17 +58,17 @@ const PLANS: &[Row] = &[
     ),
     (
         "key-per-attempt",
-        Job::Understand,
+        DrillGoal::Understand,
         &[(
             "I9",
             "This rule is violated as soon as an order gets a second key, before both \
              payments have succeeded.",
         )],
     ),
-    ("payload-reuse", Job::Understand, &[]),
+    ("payload-reuse", DrillGoal::Understand, &[]),
     (
         "timeout-as-failed",
-        Job::Understand,
+        DrillGoal::Understand,
         &[
             (
                 "I14",
@@ -76,7 +80,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "lost-webhook",
-        Job::Finish,
+        DrillGoal::Finish,
         &[(
             "I12",
             "This rule is violated when a payment whose webhook was lost is marked as \
@@ -85,7 +89,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "short-lease",
-        Job::Finish,
+        DrillGoal::Finish,
         &[(
             "I7",
             "This rule is violated by the first lease that is too short, before a second pod \
@@ -94,7 +98,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "orphan-charges",
-        Job::Understand,
+        DrillGoal::Understand,
         &[(
             "I12",
             "Only this rule can detect charges without a payment, because our own tables \
@@ -103,7 +107,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "key-expired",
-        Job::Understand,
+        DrillGoal::Understand,
         &[
             (
                 "I5",
@@ -119,7 +123,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "global-key",
-        Job::Understand,
+        DrillGoal::Understand,
         &[(
             "I8",
             "This rule is violated as soon as a client gets a response that belongs to \
@@ -128,7 +132,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "tight-fingerprint",
-        Job::Understand,
+        DrillGoal::Understand,
         &[
             (
                 "I15",
@@ -142,7 +146,7 @@ const PLANS: &[Row] = &[
     ),
     (
         "shipment-down",
-        Job::Understand,
+        DrillGoal::Understand,
         &[(
             "I13",
             "This rule is violated when a checkout that can no longer be rolled back makes \
@@ -151,30 +155,30 @@ const PLANS: &[Row] = &[
     ),
     (
         "flash-sale",
-        Job::Finish,
+        DrillGoal::Finish,
         &[(
             "I5",
             "This rule is violated when somebody deletes the stuck records to unblock them.",
         )],
     ),
-    ("calm", Job::Understand, &[]),
+    ("calm", DrillGoal::Understand, &[]),
 ];
 
-/// Returns the lesson plan for an incident.
-pub fn find(name: &str) -> Plan {
-    match PLANS.iter().find(|(known, ..)| *known == name) {
+/// Returns the task and the detecting rules of an incident's training drill.
+pub fn find_drill_definition(name: &str) -> DrillDefinition {
+    match DRILL_DEFINITIONS.iter().find(|(known, ..)| *known == name) {
         Some((_, job, rules)) => {
-            let caught = |(rule, when): &(&str, &str)| Caught {
+            let caught = |(rule, when): &(&str, &str)| IncidentDetectionRule {
                 rule: (*rule).to_owned(),
                 when: (*when).to_owned(),
             };
-            Plan {
+            DrillDefinition {
                 job: *job,
                 caught_by: rules.iter().map(caught).collect(),
             }
         }
-        None => Plan {
-            job: Job::Understand,
+        None => DrillDefinition {
+            job: DrillGoal::Understand,
             caught_by: Vec::new(),
         },
     }

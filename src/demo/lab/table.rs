@@ -1,15 +1,15 @@
 //! Formats the results as a text table with two columns, 80 characters wide.
 
-use demo::verify::{Ended, Row, Which};
+use demo::verify::{ComparisonScenario, NaiveOrCorrectService, ScenarioResult};
 
-/// The widths of the label and of each column.
-const LABEL: usize = 10;
-const CELL: usize = 34;
+/// The width of the label column, in characters. `RESULT_COLUMN_WIDTH` is the width of each result column.
+const LABEL_COLUMN_WIDTH: usize = 10;
+const RESULT_COLUMN_WIDTH: usize = 34;
 /// The placeholder for a scenario that does not apply.
-const NONE: &str = "-";
+const NOT_APPLICABLE_PLACEHOLDER: &str = "-";
 
 /// The introduction that is printed before the scenarios run.
-pub(super) const ABOUT: &str = "\
+pub(super) const INTRODUCTION_TEXT: &str = "\
 This experiment sends the same requests to two payment services. The naive one
 is what most teams write first: check, insert, charge, store. The correct one
 handles idempotency keys properly. Each runs as two pods with warm connections,
@@ -18,57 +18,71 @@ controlled: the provider delays a charge until the other requests have their
 responses, and an hour is simulated by changing the record's timestamps.";
 
 /// Returns the column headings and the line below them.
-pub(super) fn head() -> Vec<String> {
+pub(super) fn header_lines() -> Vec<String> {
     vec![
-        line("", "naive", "correct"),
-        "-".repeat(LABEL + 2 * CELL + 2),
+        format_table_line("", "naive", "correct"),
+        "-".repeat(LABEL_COLUMN_WIDTH + 2 * RESULT_COLUMN_WIDTH + 2),
     ]
 }
 
-/// Returns the lines of one scenario.
-pub(super) fn row(row: &Row, naive: &Ended, correct: &Ended) -> Vec<String> {
+/// Returns the table lines that show one scenario's expected and observed results for both services.
+pub(super) fn scenario_lines(
+    row: &ComparisonScenario,
+    naive: &ScenarioResult,
+    correct: &ScenarioResult,
+) -> Vec<String> {
     let mut lines = vec![row.name.to_owned()];
     lines.extend(
-        wrap(row.what, LABEL + 2 * CELL)
+        wrap_text(row.what, LABEL_COLUMN_WIDTH + 2 * RESULT_COLUMN_WIDTH)
             .into_iter()
             .map(|text| format!("  {text}")),
     );
     let expected = |which| {
-        row.side(which)
-            .map_or_else(|| wrap(NONE, CELL), |side| facts(side.expected))
+        row.expected_results_for_service(which).map_or_else(
+            || wrap_text(NOT_APPLICABLE_PLACEHOLDER, RESULT_COLUMN_WIDTH),
+            |side| wrap_result_statements(side.expected),
+        )
     };
-    lines.extend(pair(
+    lines.extend(format_side_by_side(
         "  expected",
-        &expected(Which::Naive),
-        &expected(Which::Correct),
+        &expected(NaiveOrCorrectService::Naive),
+        &expected(NaiveOrCorrectService::Correct),
     ));
-    lines.extend(pair("  seen", &seen(naive), &seen(correct)));
+    lines.extend(format_side_by_side(
+        "  seen",
+        &observed_result_lines(naive),
+        &observed_result_lines(correct),
+    ));
     lines.push(String::new());
     lines
 }
 
-fn seen(ended: &Ended) -> Vec<String> {
+fn observed_result_lines(ended: &ScenarioResult) -> Vec<String> {
     match ended {
-        Ended::NotInTable => wrap(NONE, CELL),
-        Ended::AsExpected(seen) => facts(&seen.0),
-        Ended::Differs(seen) => [wrap("DIFFERS:", CELL), facts(&seen.0)].concat(),
-        Ended::NotRun(why) => wrap(&format!("NOT RUN: {why}"), CELL),
+        ScenarioResult::NotInTable => wrap_text(NOT_APPLICABLE_PLACEHOLDER, RESULT_COLUMN_WIDTH),
+        ScenarioResult::AsExpected(seen) => wrap_result_statements(&seen.0),
+        ScenarioResult::Differs(seen) => [
+            wrap_text("DIFFERS:", RESULT_COLUMN_WIDTH),
+            wrap_result_statements(&seen.0),
+        ]
+        .concat(),
+        ScenarioResult::NotRun(why) => wrap_text(&format!("NOT RUN: {why}"), RESULT_COLUMN_WIDTH),
     }
 }
 
-/// Starts each fact on a new line.
-fn facts<Text: AsRef<str>>(facts: &[Text]) -> Vec<String> {
+/// Wraps the statements of a scenario's result to the width of a column, and starts each on a new line.
+fn wrap_result_statements<Text: AsRef<str>>(facts: &[Text]) -> Vec<String> {
     facts
         .iter()
-        .flat_map(|fact| wrap(fact.as_ref(), CELL))
+        .flat_map(|fact| wrap_text(fact.as_ref(), RESULT_COLUMN_WIDTH))
         .collect()
 }
 
-fn pair(label: &str, left: &[String], right: &[String]) -> Vec<String> {
+fn format_side_by_side(label: &str, left: &[String], right: &[String]) -> Vec<String> {
     let text = |lines: &[String], nth: usize| lines.get(nth).cloned().unwrap_or_default();
     (0..left.len().max(right.len()))
         .map(|nth| {
-            line(
+            format_table_line(
                 if nth == 0 { label } else { "" },
                 &text(left, nth),
                 &text(right, nth),
@@ -77,14 +91,14 @@ fn pair(label: &str, left: &[String], right: &[String]) -> Vec<String> {
         .collect()
 }
 
-fn line(label: &str, left: &str, right: &str) -> String {
-    format!("{label:LABEL$}  {left:CELL$}{right}")
+fn format_table_line(label: &str, left: &str, right: &str) -> String {
+    format!("{label:LABEL_COLUMN_WIDTH$}  {left:RESULT_COLUMN_WIDTH$}{right}")
         .trim_end()
         .to_owned()
 }
 
 /// Wraps text to `width` characters minus a gap. A longer word is split across lines.
-fn wrap(text: &str, width: usize) -> Vec<String> {
+fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let width = width.saturating_sub(2);
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
@@ -107,23 +121,23 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use demo::verify::{ALL, Observations};
+    use demo::verify::{ALL_SCENARIOS, ScenarioObservations};
 
     #[test]
     fn everything_fits_eighty_columns_whatever_was_seen() {
-        let long = Ended::Differs(Observations(vec![
+        let long = ScenarioResult::Differs(ScenarioObservations(vec![
             "x".repeat(300),
             "500, then 200 with an empty body".to_owned(),
         ]));
-        let failed = Ended::NotRun("the lab's database: no such thing, and ".repeat(9));
-        let mut lines: Vec<String> = ABOUT.lines().map(str::to_owned).collect();
-        lines.extend(head());
-        for one in ALL {
-            lines.extend(row(one, &long, &failed));
-            lines.extend(row(
+        let failed = ScenarioResult::NotRun("the lab's database: no such thing, and ".repeat(9));
+        let mut lines: Vec<String> = INTRODUCTION_TEXT.lines().map(str::to_owned).collect();
+        lines.extend(header_lines());
+        for one in ALL_SCENARIOS {
+            lines.extend(scenario_lines(one, &long, &failed));
+            lines.extend(scenario_lines(
                 one,
-                &Ended::NotInTable,
-                &Ended::AsExpected(Observations(vec!["1 charge".to_owned()])),
+                &ScenarioResult::NotInTable,
+                &ScenarioResult::AsExpected(ScenarioObservations(vec!["1 charge".to_owned()])),
             ));
         }
         for line in &lines {
@@ -133,10 +147,10 @@ mod tests {
 
     #[test]
     fn a_difference_stands_out() {
-        let row = row(
-            ALL[2],
-            &Ended::Differs(Observations(vec!["2 charges".to_owned()])),
-            &Ended::NotInTable,
+        let row = scenario_lines(
+            ALL_SCENARIOS[2],
+            &ScenarioResult::Differs(ScenarioObservations(vec!["2 charges".to_owned()])),
+            &ScenarioResult::NotInTable,
         )
         .join("\n");
         assert!(
@@ -153,8 +167,8 @@ mod tests {
 
     #[test]
     fn words_are_kept_whole_where_they_can_be() {
-        assert_eq!(wrap("one two three", 10), ["one two", "three"]);
-        assert_eq!(wrap("abcdefghijkl m", 7), ["abcde", "fghij", "kl m"]);
-        assert_eq!(wrap("", 7), [""]);
+        assert_eq!(wrap_text("one two three", 10), ["one two", "three"]);
+        assert_eq!(wrap_text("abcdefghijkl m", 7), ["abcde", "fghij", "kl m"]);
+        assert_eq!(wrap_text("", 7), [""]);
     }
 }

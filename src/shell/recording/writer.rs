@@ -14,25 +14,25 @@ use ratatui::layout::Rect;
 use ratatui::{Terminal, TerminalOptions, Viewport};
 use tokio::sync::mpsc;
 
-use super::{Piece, header};
+use super::{RecordingEvent, asciicast_header_line};
 use console::model::Model;
 use console::msg::Msg;
 use console::recording::MaskedConsole;
-use console::world::Setup;
+use console::world::ConsoleSettings;
 use payments::time::Now;
 
-/// The most lines that may wait to be written. Beyond that, recording stops.
-const WAITING: usize = 512;
-/// How long leaving waits for the last lines.
-const LAST_LINES: Duration = Duration::from_secs(5);
+/// The maximum number of lines that may wait to be written to the recording file. Beyond that, recording stops.
+const MAX_QUEUED_LINES: usize = 512;
+/// How long the console waits on exit for the last lines of the recording to be written.
+const FINAL_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The reason why a recording cannot be started.
 #[derive(Debug, thiserror::Error)]
-pub enum CannotRecord {
-    /// A file of that name is there.
+pub enum RecordingStartError {
+    /// A file of that name already exists.
     #[error("{0} already exists, and a recording never overwrites a file. Choose another name")]
     Exists(PathBuf),
-    /// The file cannot be made.
+    /// The recording file cannot be created.
     #[error("{path} cannot be written: {why}. Choose a name in a directory that you can write to")]
     Unwritable {
         path: PathBuf,
@@ -50,9 +50,9 @@ pub struct RecordingFile {
 
 impl RecordingFile {
     /// Checks that no file of this name exists, without making one.
-    pub fn free(path: &Path) -> Result<(), CannotRecord> {
+    pub fn check_name_is_unused(path: &Path) -> Result<(), RecordingStartError> {
         if path.symlink_metadata().is_ok() {
-            Err(CannotRecord::Exists(path.to_owned()))
+            Err(RecordingStartError::Exists(path.to_owned()))
         } else {
             Ok(())
         }
@@ -62,7 +62,7 @@ impl RecordingFile {
     ///
     /// # Errors
     /// When there is one of that name, or none can be made.
-    pub fn create(path: &Path) -> Result<Self, CannotRecord> {
+    pub fn create(path: &Path) -> Result<Self, RecordingStartError> {
         let mut options = OpenOptions::new();
         options.write(true).create_new(true);
         #[cfg(unix)]
@@ -73,9 +73,9 @@ impl RecordingFile {
                 path: path.to_owned(),
             }),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                Err(CannotRecord::Exists(path.to_owned()))
+                Err(RecordingStartError::Exists(path.to_owned()))
             }
-            Err(why) => Err(CannotRecord::Unwritable {
+            Err(why) => Err(RecordingStartError::Unwritable {
                 path: path.to_owned(),
                 why,
             }),
@@ -83,7 +83,11 @@ impl RecordingFile {
     }
 
     /// Starts recording a console that was opened with `setup`.
-    pub fn begin(self, setup: &Setup, message: mpsc::Sender<Msg>) -> RecordingWriter {
+    pub fn start_recording(
+        self,
+        setup: &ConsoleSettings,
+        message: mpsc::Sender<Msg>,
+    ) -> RecordingWriter {
         RecordingWriter::new(
             Box::new(self.file),
             &self.path.display().to_string(),
@@ -109,10 +113,10 @@ impl RecordingWriter {
     pub fn new(
         mut file: Box<dyn Write + Send>,
         name: &str,
-        setup: &Setup,
+        setup: &ConsoleSettings,
         to_console: mpsc::Sender<Msg>,
     ) -> Self {
-        let (lines, waiting) = sync_channel::<String>(WAITING);
+        let (lines, waiting) = sync_channel::<String>(MAX_QUEUED_LINES);
         let (done, finished) = sync_channel(1);
         let (notices, name) = (to_console.clone(), name.to_owned());
         thread::spawn(move || {
@@ -143,15 +147,15 @@ impl RecordingWriter {
         }
     }
 
-    /// Takes a message that the console is about to take.
-    pub fn observe(&mut self, model: &Model, msg: &Msg, now: Now) {
+    /// Passes a message that the console is about to handle to the masked copy of the console that is recorded.
+    pub fn mirror_console_message(&mut self, model: &Model, msg: &Msg, now: Now) {
         if self.lines.is_some() {
-            self.masked.observe(model, msg, now);
+            self.masked.mirror_message(model, msg, now);
         }
     }
 
     /// Records the frame that the console has just drawn.
-    pub fn frame(&mut self, now: Now) {
+    pub fn record_frame(&mut self, now: Now) {
         if self.lines.is_none() {
             return;
         }
@@ -171,21 +175,24 @@ impl RecordingWriter {
         {
             let first = self.screen.is_none();
             self.screen = RecordingScreen::new(size);
-            self.send(if first {
-                header(size)
+            self.queue_line(if first {
+                asciicast_header_line(size)
             } else {
-                Piece::Resized(size.0, size.1).line(self.last)
+                RecordingEvent::Resized(size.0, size.1).to_asciicast_line(self.last)
             });
-            self.send(Piece::Output("\u{1b}[0m\u{1b}[2J\u{1b}[?25l".to_owned()).line(self.last));
+            self.queue_line(
+                RecordingEvent::Output("\u{1b}[0m\u{1b}[2J\u{1b}[?25l".to_owned())
+                    .to_asciicast_line(self.last),
+            );
         }
         let Self { screen, masked, .. } = self;
         let sent = screen.as_mut().and_then(|screen| screen.draw(masked, now));
         if let Some(sent) = sent {
-            self.send(Piece::Output(sent).line(self.last));
+            self.queue_line(RecordingEvent::Output(sent).to_asciicast_line(self.last));
         }
     }
 
-    fn send(&mut self, line: String) {
+    fn queue_line(&mut self, line: String) {
         let Some(lines) = &self.lines else { return };
         match lines.try_send(line) {
             Ok(()) => {}
@@ -201,24 +208,24 @@ impl RecordingWriter {
         }
     }
 
-    /// Waits for the last lines, at most 5 seconds.
+    /// Waits at most 5 seconds for the last lines of the recording to be written.
     pub fn finish(mut self) {
         if self.lines.take().is_some() {
-            let _ = self.done.recv_timeout(LAST_LINES);
+            let _ = self.done.recv_timeout(FINAL_FLUSH_TIMEOUT);
         }
     }
 }
 
-/// A terminal that keeps what it is sent.
+/// An in-memory terminal that captures the output that is sent to it.
 struct RecordingScreen {
     size: (u16, u16),
-    inner: Terminal<CrosstermBackend<Sent>>,
-    sent: Sent,
+    inner: Terminal<CrosstermBackend<CapturedTerminalOutput>>,
+    sent: CapturedTerminalOutput,
 }
 
 impl RecordingScreen {
     fn new(size: (u16, u16)) -> Option<Self> {
-        let sent = Sent::default();
+        let sent = CapturedTerminalOutput::default();
         let options = TerminalOptions {
             viewport: Viewport::Fixed(Rect::new(0, 0, size.0, size.1)),
         };
@@ -228,7 +235,7 @@ impl RecordingScreen {
 
     /// Draws a frame and returns what changed, as terminal output. `None` when nothing did.
     fn draw(&mut self, masked: &MaskedConsole, now: Now) -> Option<String> {
-        self.inner.draw(|frame| masked.view(frame, now)).ok()?;
+        self.inner.draw(|frame| masked.draw(frame, now)).ok()?;
         let bytes =
             std::mem::take(&mut *self.sent.0.lock().unwrap_or_else(PoisonError::into_inner));
         String::from_utf8(bytes)
@@ -237,11 +244,11 @@ impl RecordingScreen {
     }
 }
 
-/// Bytes that were sent and not yet taken.
+/// The bytes that were written to the in-memory terminal and have not been collected for the recording yet.
 #[derive(Debug, Clone, Default)]
-struct Sent(Arc<Mutex<Vec<u8>>>);
+struct CapturedTerminalOutput(Arc<Mutex<Vec<u8>>>);
 
-impl Write for Sent {
+impl Write for CapturedTerminalOutput {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0
             .lock()

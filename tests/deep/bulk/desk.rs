@@ -3,20 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::demo::service::PROVIDER;
+use ::demo::service::DEMO_PROVIDER_NAME;
 use console::dialog::plan::PlanDialog;
-use console::dialog::steps::Phase;
+use console::dialog::steps::DialogPhase;
 use console::keys::key::{Chord, Key};
-use console::{Acting, Model, Msg, Setup, update};
+use console::{ConsoleSettings, Model, Msg, WriteMode, update};
 use engine::clock;
-use guard::saved_plan::Status;
+use guard::saved_plan::PlanStepStatus;
 use payments::ids::{Operator, ProviderName};
 use payments::policy::Context;
 use payments::time::Seconds;
 use sqlx::postgres::PgConnectOptions;
 use store::postgres::PgStore;
 use tokio::sync::mpsc;
-use unstuck::demo::lab_policy;
+use unstuck::demo::demo_policy;
 use unstuck::shell::act::{EffectRunner, EvidenceStorage};
 use unstuck::shell::poll;
 
@@ -29,7 +29,7 @@ use crate::support::store::demo;
 /// A person at a console.
 pub struct Desk {
     pub model: Model,
-    polling: poll::Polling,
+    polling: poll::PollerHandle,
     answers: mpsc::Receiver<Msg>,
     hands: EffectRunner,
 }
@@ -44,29 +44,36 @@ impl Desk {
             environment: demo(),
             operator: Operator::new(operator),
             role: String::new(),
-            policy: lab_policy(),
-            terms: [(ProviderName::new(PROVIDER), adapter.terms())]
-                .into_iter()
-                .collect(),
+            policy: demo_policy(),
+            terms: [(
+                ProviderName::new(DEMO_PROVIDER_NAME),
+                adapter.key_retention_and_delays(),
+            )]
+            .into_iter()
+            .collect(),
         };
-        let in_memory = engine::account::Setup::in_memory(Arc::new(adapter), "demo", store.clone());
+        let in_memory = engine::account::ProviderAccountSetup::in_memory(
+            Arc::new(adapter),
+            "demo",
+            store.clone(),
+        );
         let provider = engine::account::Account::new(in_memory);
-        let polling = poll::start(
+        let polling = poll::start_polling(
             engine::observer::Observer::without_sources(store),
             Seconds(1),
             output.clone(),
         );
         let (store, nudge) = (polling.store.clone(), Arc::clone(&polling.nudge));
         let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, output);
-        let setup = Setup {
+        let setup = ConsoleSettings {
             context,
-            acting: Acting::On,
+            acting: WriteMode::On,
             look: look("dark"),
             poll_every: Seconds(1),
             normals: std::collections::BTreeMap::new(),
-            second: console::world::SecondOperator::None,
-            practice: console::world::lesson::Practice::default(),
-            team: console::world::team::Team::default(),
+            second: console::world::DemoApproverConsole::None,
+            practice: console::world::lesson::PracticeDrillCatalogue::default(),
+            team: console::world::team::TeamSettings::default(),
         };
         Self {
             model: Model::new(setup),
@@ -83,7 +90,7 @@ impl Desk {
     fn take(&mut self, msg: Msg) {
         let now = clock::now();
         for effect in update(&mut self.model, msg, now) {
-            self.hands.start(effect, EvidenceStorage::Database);
+            self.hands.start_effect(effect, EvidenceStorage::Database);
         }
         update(&mut self.model, Msg::Drawn, now);
     }
@@ -91,7 +98,10 @@ impl Desk {
     /// Takes the next thing that comes, as the loop of the console does, or gives up waiting for it.
     async fn step(&mut self, patience: Duration) {
         let now = clock::now();
-        let wake = self.model.next_wake(now).signed_duration_since(now.0);
+        let wake = self
+            .model
+            .next_redraw_time(now)
+            .signed_duration_since(now.0);
         let wake = wake
             .to_std()
             .unwrap_or_default()
@@ -129,9 +139,11 @@ impl Desk {
         }
     }
 
-    async fn until_phase(&mut self, phase: Phase) {
+    async fn until_phase(&mut self, phase: DialogPhase) {
         self.until(&format!("{phase:?}"), |model| {
-            model.plan().is_some_and(|plan| plan.steps.phase == phase)
+            model
+                .plan_dialog()
+                .is_some_and(|plan| plan.steps.phase == phase)
         })
         .await;
     }
@@ -139,15 +151,16 @@ impl Desk {
     /// One key after another, each a moment after the last: no burst, and no step is answered before it was seen.
     pub async fn press(&mut self, keys: &[Key]) {
         for key in keys {
-            self.moment(console::keys::input::DRAW_PAUSE).await;
-            self.take(Msg::Key(Chord::plain(*key)));
+            self.moment(console::keys::input::MIN_DISPLAY_BEFORE_CONFIRM)
+                .await;
+            self.take(Msg::Key(Chord::without_modifier(*key)));
         }
     }
 
     pub async fn write(&mut self, text: &str) {
         for c in text.chars() {
             self.moment(chrono::TimeDelta::milliseconds(30)).await;
-            self.take(Msg::Key(Chord::char(c)));
+            self.take(Msg::Key(Chord::from_char(c)));
         }
     }
 
@@ -180,7 +193,7 @@ impl Desk {
         self.until("the privileges", |model| model.world.facts.is_some())
             .await;
         self.write("ar").await;
-        self.until_phase(Phase::Plan).await;
+        self.until_phase(DialogPhase::Plan).await;
         self.press(&[Key::Enter]).await;
         self.write("the workers died after the charge").await;
         self.press(&[Key::Tab]).await;
@@ -188,24 +201,31 @@ impl Desk {
         self.press(&[Key::Enter]).await;
         let phrase = self
             .model
-            .plan()
-            .and_then(PlanDialog::phrase)
+            .plan_dialog()
+            .and_then(PlanDialog::confirmation_phrase)
             .expect("a phrase")
-            .shown()
+            .display_text()
             .to_owned();
         self.write(&phrase).await;
     }
 
     /// Starts the plan, and returns the number of steps with each result.
-    pub async fn apply(&mut self) -> Vec<(Status, usize)> {
+    pub async fn apply(&mut self) -> Vec<(PlanStepStatus, usize)> {
         self.press(&[Key::Enter]).await;
-        self.until_phase(Phase::Result).await;
-        let group = self.model.plan().and_then(PlanDialog::group);
-        group.expect("a group plan").counts().into_iter().collect()
+        self.until_phase(DialogPhase::Result).await;
+        let group = self
+            .model
+            .plan_dialog()
+            .and_then(PlanDialog::bulk_plan_dialog);
+        group
+            .expect("a group plan")
+            .counts_by_status()
+            .into_iter()
+            .collect()
     }
 
     /// Nothing is on its way any more.
     pub async fn leave(self) {
-        self.hands.finish().await;
+        self.hands.wait_for_pending_writes().await;
     }
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
+use console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
 use regex::Regex;
 
 use crate::support::demo::{Place, wait_for_console};
@@ -52,10 +52,10 @@ fn key_named(name: &str) -> Key {
 
 /// Takes one step of a dialog, which explains its own keys.
 fn go_through_dialog(pty: &mut Pty, screen: &str) {
-    if screen.contains(MORE_TO_TYPE) {
+    if screen.contains(PHRASE_INCOMPLETE_HINT) {
         let phrase = captured(r"│ +(demo [^│]*[^ │]) +│", screen).expect("a phrase");
         pty.type_text(&phrase);
-        step(pty, PHRASE_MATCHES);
+        step(pty, PHRASE_MATCHES_HINT);
     } else if screen.contains("0 letters (at least") && screen.contains(" 0/200") {
         let is_escalation = screen.contains("Escalate to");
         if is_escalation {
@@ -153,7 +153,11 @@ fn assert_solved(name: &str, played: &Played) {
 }
 
 fn play_share(share: usize) {
-    for incident in demo::incident::ALL.iter().skip(share).step_by(SHARES) {
+    for incident in demo::incident::ALL_INCIDENTS
+        .iter()
+        .skip(share)
+        .step_by(SHARES)
+    {
         assert_solved(incident.name, &play(incident.name));
     }
 }

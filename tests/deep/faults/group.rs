@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use guard::saved_plan::{Status, StepResult};
+use guard::saved_plan::{PlanStepResult, PlanStepStatus};
 
 use super::DAY;
 use super::cast::Action;
@@ -33,7 +33,7 @@ async fn open(purpose: &str) -> Option<Rounds> {
     Box::pin(Stage::open(purpose, DAY)).await.map(Rounds::new)
 }
 
-fn statuses(ended: &Ended) -> Vec<Status> {
+fn statuses(ended: &Ended) -> Vec<PlanStepStatus> {
     let Ended::Applied(results) = ended else {
         panic!("{ended:?}")
     };
@@ -46,7 +46,11 @@ async fn discover(rounds: &mut Rounds) -> Vec<Point> {
     let mut player = rounds.player(OPERATOR).await;
     let (ended, points) = player.watched(&order).await;
     rounds.keep(OPERATOR, player);
-    assert_eq!(statuses(&ended), [Status::Done; PAYMENTS], "{ended:?}");
+    assert_eq!(
+        statuses(&ended),
+        [PlanStepStatus::Done; PAYMENTS],
+        "{ended:?}"
+    );
     points
 }
 
@@ -104,19 +108,19 @@ fn schedule(points: &[Point], depth: Depth) -> Vec<(Point, Fault)> {
 async fn assert_truthful(
     stage: &mut Stage,
     payments: &[Stuck],
-    results: &[StepResult],
+    results: &[PlanStepResult],
     round: &str,
 ) {
     for (place, stuck) in payments.iter().enumerate() {
         let changes = stage.facts(Action::Adopt, stuck).await.effect;
         let status = results
             .get(place)
-            .map_or(Status::NotAttempted, |result| result.status);
+            .map_or(PlanStepStatus::NotAttempted, |result| result.status);
         let is_true = matches!(
             (status, changes),
-            (Status::Done, 1)
-                | (Status::Skipped | Status::NotAttempted, 0)
-                | (Status::NotKnown, 0 | 1)
+            (PlanStepStatus::Done, 1)
+                | (PlanStepStatus::Skipped | PlanStepStatus::NotAttempted, 0)
+                | (PlanStepStatus::NotKnown, 0 | 1)
         );
         assert!(
             is_true,
@@ -125,7 +129,7 @@ async fn assert_truthful(
         if place > 0
             && results
                 .first()
-                .is_some_and(|canary| canary.status.stops_the_run())
+                .is_some_and(|canary| canary.status.stops_plan_execution())
         {
             assert_eq!(changes, 0, "{round}: the run went on after {results:?}");
         }
@@ -147,7 +151,7 @@ async fn play(rounds: &mut Rounds, point: &Point, fault: Fault) -> bool {
     rounds.keep(OPERATOR, player);
     assert_eq!(
         statuses(&ended),
-        [Status::Done; PAYMENTS],
+        [PlanStepStatus::Done; PAYMENTS],
         "{round}: {ended:?}"
     );
     for stuck in &payments {
@@ -198,7 +202,7 @@ async fn pause_after_canary(rounds: &mut Rounds, order: &Order) -> Player {
     player
 }
 
-async fn run_to_end(mut player: Player) -> Vec<Status> {
+async fn run_to_end(mut player: Player) -> Vec<PlanStepStatus> {
     loop {
         player.run().await;
         if let Next::Ended(ended) = player.next().await {
@@ -223,7 +227,7 @@ async fn a_canary_whose_rules_could_not_be_checked_does_not_release_the_batch() 
     player.go().await;
     advance_to(&mut player, "after", "connect").await;
     player.database.set(Way::Open);
-    assert_eq!(run_to_end(player).await, [Status::Done; PAYMENTS]);
+    assert_eq!(run_to_end(player).await, [PlanStepStatus::Done; PAYMENTS]);
     let entries =
         "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE action = 'adopt'";
     assert_eq!(
@@ -241,10 +245,14 @@ async fn the_final_check_of_a_small_plan_sees_a_refund_after_the_stored_look_up(
     let (payments, order) = rounds.stage.group(PAYMENTS).await;
     let player = pause_after_canary(&mut rounds, &order).await;
     let provider = rounds.stage.desk();
-    provider.refund(&provider.charges(&payments[1].order)[0].id);
+    provider.refund(&provider.list_order_charges(&payments[1].order)[0].id);
     assert_eq!(
         run_to_end(player).await,
-        [Status::Done, Status::Skipped, Status::Done]
+        [
+            PlanStepStatus::Done,
+            PlanStepStatus::Skipped,
+            PlanStepStatus::Done
+        ]
     );
     assert_eq!(
         rounds.stage.facts(Action::Adopt, &payments[1]).await.effect,

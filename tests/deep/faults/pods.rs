@@ -3,37 +3,58 @@
 
 use std::time::Duration;
 
-use demo::service::{ServiceOptions, StallPoint};
+use demo::service::{InjectedHangPoint, ServiceOptions};
 use serde_json::json;
 
 use crate::support::PATIENCE;
 use crate::support::scene::{Scene, Stuck, by_hand};
 
 /// Where the first pod is ended, and where the one that recovers.
-const ENDS: &[(StallPoint, StallPoint)] = &[
+const ENDS: &[(InjectedHangPoint, InjectedHangPoint)] = &[
     // Nothing was sent: the recovery looks, and charges with the same key.
-    (StallPoint::BeforeCall, StallPoint::BeforeLookUp),
-    (StallPoint::BeforeCall, StallPoint::BeforeCall),
-    (StallPoint::BeforeCall, StallPoint::BeforeSaving),
-    (StallPoint::BeforeCall, StallPoint::BeforeFinish),
+    (
+        InjectedHangPoint::BeforeCall,
+        InjectedHangPoint::BeforeLookUp,
+    ),
+    (InjectedHangPoint::BeforeCall, InjectedHangPoint::BeforeCall),
+    (
+        InjectedHangPoint::BeforeCall,
+        InjectedHangPoint::BeforeSaving,
+    ),
+    (
+        InjectedHangPoint::BeforeCall,
+        InjectedHangPoint::BeforeFinish,
+    ),
     // Charged, and nothing of it written: the recovery finds the charge.
-    (StallPoint::BeforeSaving, StallPoint::BeforeLookUp),
-    (StallPoint::BeforeSaving, StallPoint::BeforeFinish),
+    (
+        InjectedHangPoint::BeforeSaving,
+        InjectedHangPoint::BeforeLookUp,
+    ),
+    (
+        InjectedHangPoint::BeforeSaving,
+        InjectedHangPoint::BeforeFinish,
+    ),
     // Charged, and the ref written: the recovery verifies it.
-    (StallPoint::BeforeFinish, StallPoint::BeforeLookUp),
-    (StallPoint::BeforeFinish, StallPoint::BeforeFinish),
+    (
+        InjectedHangPoint::BeforeFinish,
+        InjectedHangPoint::BeforeLookUp,
+    ),
+    (
+        InjectedHangPoint::BeforeFinish,
+        InjectedHangPoint::BeforeFinish,
+    ),
 ];
 
 /// Every record is paid for at this pod, and hangs at its point; then the pod is ended.
-async fn ended(scene: &mut Scene, pod: usize, records: &[(Stuck, StallPoint)]) {
-    let stalls = scene.service.stalls();
+async fn ended(scene: &mut Scene, pod: usize, records: &[(Stuck, InjectedHangPoint)]) {
+    let stalls = scene.service.hang_injection_handle();
     let client = reqwest::Client::builder()
         .no_proxy()
         .build()
         .expect("a client");
     let url = format!("{}/payments", scene.service.pod(pod).expect("a pod").url());
     for (record, point) in records {
-        stalls.hang(&record.order, *point);
+        stalls.set_hang_point(&record.order, *point);
         let body = json!({"order_id": record.order, "amount": record.amount, "currency": "EUR", "customer_id": "cus_1"});
         let request = client
             .post(&url)
@@ -45,14 +66,16 @@ async fn ended(scene: &mut Scene, pod: usize, records: &[(Stuck, StallPoint)]) {
     }
     for (record, point) in records {
         assert!(
-            stalls.wait(&record.order, PATIENCE).await,
+            stalls
+                .wait_until_request_hangs(&record.order, PATIENCE)
+                .await,
             "{} comes to {point:?}",
             record.order
         );
     }
     scene.service.kill_pod(pod);
     for (record, _) in records {
-        stalls.release(&record.order);
+        stalls.remove_hang_point(&record.order);
         scene.until_expired(&record.id).await;
     }
 }
@@ -67,7 +90,7 @@ async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
         },
     )
     .await;
-    let records = |which: fn(&(StallPoint, StallPoint)) -> StallPoint| -> Vec<(Stuck, StallPoint)> {
+    let records = |which: fn(&(InjectedHangPoint, InjectedHangPoint)) -> InjectedHangPoint| -> Vec<(Stuck, InjectedHangPoint)> {
         let record = |nth: usize| Stuck {
             id: payments::ids::RecordId::new("shop-eu", format!("POD{nth}-ABCD")),
             order: format!("ord_pod_{nth}"),
@@ -82,7 +105,7 @@ async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
     ended(&mut scene, 1, &records(|ends| ends.1)).await;
     scene
         .service
-        .revive_pod(1)
+        .restart_pod(1)
         .await
         .expect("the pod comes back");
     for ((record, _), ends) in records(|ends| ends.0).iter().zip(ENDS) {
@@ -94,7 +117,7 @@ async fn a_pod_and_the_pod_that_recovers_are_ended_and_one_charge_is_made() {
         tokio::time::timeout(PATIENCE, insisting)
             .await
             .unwrap_or_else(|_| panic!("{ends:?}: no final answer"));
-        let charges = scene.desk().charges(&record.order);
+        let charges = scene.desk().list_order_charges(&record.order);
         assert_eq!(charges.len(), 1, "{ends:?}: {charges:?}");
         assert_eq!(
             scene.payments(&record.order).await,

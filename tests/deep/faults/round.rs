@@ -398,7 +398,7 @@ impl Rounds {
                 "{reported}: {facts:?}"
             );
         }
-        let charges = self.stage.desk().charges(&stuck.order);
+        let charges = self.stage.desk().list_order_charges(&stuck.order);
         let charge = charges
             .first()
             .map_or_else(|| "-".to_owned(), |charge| charge.id.clone());

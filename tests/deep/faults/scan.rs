@@ -27,6 +27,7 @@ const WAY: &[&str] = &[
     "crates/store/src/contradictions.rs",
     "crates/store/src/record_facts.rs",
     "crates/store/src/search.rs",
+    "crates/store/src/names.rs",
     "crates/store/src/case.rs",
     "crates/store/src/postgres.rs",
     "crates/store/src/reading.rs",
@@ -47,13 +48,38 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/engine/src/worker.rs",
+        "read_for_idempotency_records",
+        "a read for a ticket, which is no action",
+    ),
+    (
+        "crates/engine/src/worker.rs",
+        "look_up_support_case_payments",
+        "a look-up for a ticket, which is no action",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "run_poll_queries",
+        "a poll, which is no action",
+    ),
+    (
+        "crates/store/src/reading.rs",
+        "open_session",
+        "inside `cancel`, which is one step",
+    ),
+    (
+        "crates/store/src/search.rs",
+        "fetch_application_time_zone",
+        "a read for a ticket, which is no action",
+    ),
+    (
         "crates/engine/src/ask_provider.rs",
-        "load_once",
+        "ensure_state_loaded",
         "reads the saved evidence, whose requests are steps",
     ),
     (
         "crates/engine/src/ask_provider.rs",
-        "add",
+        "add_look_up_evidence",
         "saves the evidence, which changes no payment",
     ),
     (
@@ -68,7 +94,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/session.rs",
-        "observe",
+        "take_snapshot",
         "a poll that lists the payments before there is a plan",
     ),
     (
@@ -123,7 +149,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/executor.rs",
-        "run_process",
+        "run_command_with_timeout",
         "the team's own process; the calls that log its start and its end are steps",
     ),
     (
@@ -133,17 +159,17 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/group/applying.rs",
-        "pause",
+        "sleep_for",
         "a wait between two reads, which are steps",
     ),
     (
         "crates/engine/src/worker.rs",
-        "search",
+        "find_due_refunds",
         "a read for the refund sheet, which is no action",
     ),
     (
         "crates/engine/src/worker.rs",
-        "find_for_ticket",
+        "search_database_then_providers",
         "a search, which is no action",
     ),
     (
@@ -158,7 +184,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/store/src/postgres.rs",
-        "inspect",
+        "inspect_database_fully",
         "once per connection, before there can be an action; its reading is on the way",
     ),
     (
@@ -168,7 +194,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/store/src/postgres.rs",
-        "glance",
+        "inspect_database_quickly",
         "before a poll, which is no action",
     ),
     (
@@ -178,18 +204,22 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/store/src/record_facts.rs",
-        "any",
+        "run_optional_query",
         "leads to `Reading::ask`",
     ),
     (
         "crates/store/src/record_facts.rs",
-        "panel",
+        "run_panel_query",
         "leads to `Reading::ask`",
     ),
-    ("crates/store/src/case.rs", "any", "leads to `Reading::ask`"),
     (
         "crates/store/src/case.rs",
-        "about_rows",
+        "run_optional_query",
+        "leads to `Reading::ask`",
+    ),
+    (
+        "crates/store/src/case.rs",
+        "data_warnings_between_polls",
         "leads to `Reading::ask`",
     ),
 ];

@@ -1,9 +1,9 @@
 //! One database and one provider, records made for one action each, and what is true of a record afterwards.
 
-use console::effect::GroupTask;
-use console::msg::GroupMsg;
-use demo::cluster::Login;
-use demo::provider::{ChargeScript, ProviderControl};
+use console::effect::BulkPaymentTask;
+use console::msg::BulkTaskResponse;
+use demo::cluster::DatabaseLogin;
+use demo::provider::{MockChargeBehaviour, ProviderControl};
 use guard::log::Outcome;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, PgConnection};
@@ -19,8 +19,8 @@ pub struct Stage {
     pub admin: PgConnection,
     pub server: u16,
     pub retention: u64,
-    kim: (Login, Console, PgConnection),
-    lee: (Login, Console, PgConnection),
+    kim: (DatabaseLogin, Console, PgConnection),
+    lee: (DatabaseLogin, Console, PgConnection),
     client: reqwest::Client,
     made: usize,
 }
@@ -43,7 +43,7 @@ pub struct Facts {
 impl Stage {
     /// `None` on a server that has no loopback port of ours.
     pub async fn open(purpose: &str, retention: u64) -> Option<Self> {
-        let (server, _) = shared().await.loopback()?;
+        let (server, _) = shared().await.tcp_port_and_password()?;
         let mut scene = Scene::open(
             purpose,
             demo::service::ServiceOptions {
@@ -54,7 +54,7 @@ impl Stage {
         )
         .await;
         // Whoever takes up what is handed back comes when the rounds are over.
-        scene.service.kill_recoverer();
+        scene.service.kill_recovery_worker();
         let mut admin = scene.admin().await;
         for (limit, value) in [
             ("act_window_s", 3_600),
@@ -98,7 +98,7 @@ impl Stage {
 
     /// The service's recoverer comes, and takes up everything that was handed back: each is charged once.
     pub async fn take_up(&mut self) {
-        self.scene.service.revive_recoverer();
+        self.scene.service.restart_recovery_worker();
         let waiting = "SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back' AND state <> 'finished'";
         self.scene.until(waiting, 0).await;
         let handed = "SELECT k.key, k.status, k.order_id, p.status, p.provider_ref FROM unstuck.decision q \
@@ -110,7 +110,7 @@ impl Stage {
         for (key, record, order, payment, charge) in &rows {
             let charges: Vec<String> = self
                 .desk()
-                .charges(order)
+                .list_order_charges(order)
                 .into_iter()
                 .map(|charge| charge.id)
                 .collect();
@@ -129,7 +129,7 @@ impl Stage {
             "{} records were taken up by the recoverer: one charge each",
             rows.len()
         );
-        self.scene.service.kill_recoverer();
+        self.scene.service.kill_recovery_worker();
     }
 
     pub fn desk(&self) -> ProviderControl {
@@ -137,7 +137,7 @@ impl Stage {
     }
 
     /// The login of a person.
-    pub fn login(&self, who: &str) -> &Login {
+    pub fn login(&self, who: &str) -> &DatabaseLogin {
         if who == "lee" {
             &self.lee.0
         } else {
@@ -163,30 +163,31 @@ impl Stage {
             Truth::Charged => {
                 self.charge(
                     &stuck,
-                    ChargeScript {
+                    MockChargeBehaviour {
                         latency: Some(std::time::Duration::ZERO),
-                        ..ChargeScript::default()
+                        ..MockChargeBehaviour::default()
                     },
                 )
                 .await;
             }
             Truth::Declined => {
-                let fate = ChargeScript {
+                let fate = MockChargeBehaviour {
                     latency: Some(std::time::Duration::ZERO),
-                    ..ChargeScript::declined("card_declined")
+                    ..MockChargeBehaviour::declined("card_declined")
                 };
                 self.charge(&stuck, fate).await;
             }
             Truth::Refunded => {
                 self.charge(
                     &stuck,
-                    ChargeScript {
+                    MockChargeBehaviour {
                         latency: Some(std::time::Duration::ZERO),
-                        ..ChargeScript::default()
+                        ..MockChargeBehaviour::default()
                     },
                 )
                 .await;
-                self.desk().refund(&self.desk().charges(&stuck.order)[0].id);
+                self.desk()
+                    .refund(&self.desk().list_order_charges(&stuck.order)[0].id);
                 self.run(SIBLING, &key).await;
             }
             Truth::Absent => self.run(NOTHING_FOUND, &key).await,
@@ -202,8 +203,8 @@ impl Stage {
             payments.push(self.record(Action::LookUp).await);
         }
         let ids = payments.iter().map(|stuck| stuck.id.clone()).collect();
-        let last = self.kim.1.run_group(GroupTask::Plan(ids)).await.pop();
-        let Some(GroupMsg::Planned(plan, gaps)) = last else {
+        let last = self.kim.1.run_group(BulkPaymentTask::Plan(ids)).await.pop();
+        let Some(BulkTaskResponse::Planned(plan, gaps)) = last else {
             panic!("no plan: {last:?}")
         };
         assert_eq!(plan.steps().len(), size, "{gaps:?} {plan:?}");
@@ -253,8 +254,10 @@ impl Stage {
 
     /// Keeps a look-up of this person, with what the provider knows.
     async fn look_up(&mut self, who: &str, action: Action, stuck: &Stuck) {
-        let (outcome, observed) = match (action.truth(), self.desk().charges(&stuck.order).first())
-        {
+        let (outcome, observed) = match (
+            action.truth(),
+            self.desk().list_order_charges(&stuck.order).first(),
+        ) {
             (Truth::Absent, _) | (_, None) => ("not_found", json!([])),
             (truth, Some(charge)) => {
                 let refunded = truth == Truth::Refunded;
@@ -285,8 +288,8 @@ impl Stage {
     }
 
     /// A charge as the pod asked for it.
-    pub async fn charge(&self, stuck: &Stuck, fate: ChargeScript) {
-        self.desk().script_charge(&stuck.order, fate);
+    pub async fn charge(&self, stuck: &Stuck, fate: MockChargeBehaviour) {
+        self.desk().set_mock_charge_behaviour(&stuck.order, fate);
         let key = &stuck.id.key;
         let body: Value = json!({"order_id": stuck.order, "reference": format!("pay_{key}"), "amount": stuck.amount, "currency": "EUR"});
         let asked = self
@@ -361,7 +364,7 @@ impl Stage {
     }
 }
 
-fn address(scene: &Scene, login: &Login, port: u16) -> String {
+fn address(scene: &Scene, login: &DatabaseLogin, port: u16) -> String {
     let name = scene.database.name();
     format!(
         "postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable",
@@ -374,8 +377,8 @@ async fn person(
     port: u16,
     retention: u64,
     who: &str,
-    login: Login,
-) -> (Login, Console, PgConnection) {
+    login: DatabaseLogin,
+) -> (DatabaseLogin, Console, PgConnection) {
     let seat = Seat {
         database: address(scene, &login, port),
         provider: scene.provider.url(),

@@ -84,7 +84,7 @@ async fn ended_at(moment: &'static str, job: Job) {
     let mut pty = seat.sit_with(&[("UNSTUCK_FAULT_LINE", &address)]);
     ask_about_the_oldest(&mut pty, &stuck.order);
     if job == Job::Resume {
-        pty.wait_for(console::texts::LOOKED_UP);
+        pty.wait_for(console::texts::LOOK_UP_DONE_NOTICE_PREFIX);
         send_the_resume(&mut pty);
     }
     waits
@@ -121,7 +121,7 @@ async fn ended_at(moment: &'static str, job: Job) {
     pty.wait_for(r"\[1 Overview\]");
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    let charges = scene.desk().charges(&stuck.order);
+    let charges = scene.desk().list_order_charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{charges:?}");
     assert_eq!(
         scene.payments(&stuck.order).await,

@@ -3,16 +3,16 @@
 
 use std::env;
 
-use ::provider::{HttpProvider, Limits};
-use console::effect::GroupTask;
-use console::msg::GroupMsg;
-use demo::service::PROVIDER;
+use ::provider::{HttpProvider, ProviderRequestLimits};
+use console::effect::BulkPaymentTask;
+use console::msg::BulkTaskResponse;
+use demo::service::DEMO_PROVIDER_NAME;
 use guard::action::Request;
 use guard::approval;
 use guard::log::Outcome;
-use guard::plan::{OperatorInput, Refused};
-use guard::saved_plan::{SavedPlan, StepResult};
-use payments::calibration::{Calibration, CalibrationReport};
+use guard::plan::{OperatorInput, StepRefusal};
+use guard::saved_plan::{PlanStepResult, SavedPlan};
+use payments::calibration::{Calibration, ProviderCalibrationReport};
 use payments::ids::{LogId, ProviderName, RecordId};
 use payments::time::Seconds;
 use serde::{Deserialize, Serialize};
@@ -80,32 +80,32 @@ pub enum Ended {
     /// The intent's outcome, by its word; `None`: the log has none.
     Outcome(Option<String>),
     /// The result of each step of a group plan. There are none if the run could not start.
-    Applied(Vec<StepResult>),
+    Applied(Vec<PlanStepResult>),
 }
 
 /// A console over these addresses, as a worker has it and as the harness has it.
 pub async fn open(seat: &Seat) -> Console {
     let server: PgConnectOptions = seat.database.parse().expect("an address");
     let options = Scene::patient(StoreOptions::new(server));
-    let adapter = ::provider::built_in("lab").expect("the lab's adapter");
+    let adapter = ::provider::built_in_adapter("lab").expect("the lab's adapter");
     let adapter = adapter
-        .named(ProviderName::new(PROVIDER))
-        .at(seat.provider.clone());
-    let limits = Limits {
+        .with_provider_name(ProviderName::new(DEMO_PROVIDER_NAME))
+        .with_base_address(seat.provider.clone());
+    let limits = ProviderRequestLimits {
         per_second: 500,
-        ..Limits::default()
+        ..ProviderRequestLimits::default()
     };
     let adapter = HttpProvider::open(adapter, &|_| None, limits).expect("an adapter");
     // A calibration is made once, so its requests would be moments that never come again in later rounds.
     for database in ["", "demo"] {
-        adapter.adopt_calibration(CalibrationReport {
+        adapter.apply_calibration(ProviderCalibrationReport {
             database: database.to_owned(),
             at: engine::clock::now().0,
             calibration: Calibration::Confirmed,
             mode: None,
             sampled: 1,
             found: 1,
-            links: adapter.links(),
+            links: adapter.merchant_id_field_mappings(),
             misleading_fields: [].into(),
             objects: [].into(),
             locations: [].into(),
@@ -154,14 +154,17 @@ async fn apply(console: &mut Console, plan: SavedPlan) -> Ended {
     let input = OperatorInput {
         reason: "the workers died after the charge".to_owned(),
         ticket: "INC-2291".to_owned(),
-        phrase: plan.phrase(&console.context).shown().to_owned(),
+        phrase: plan
+            .confirmation_phrase(&console.context)
+            .display_text()
+            .to_owned(),
         ..OperatorInput::default()
     };
     let confirmed = plan.confirm_by_phrase(input, &console.context, engine::clock::now());
-    let task = GroupTask::Apply(Box::new(confirmed.expect("a valid plan")));
+    let task = BulkPaymentTask::Apply(Box::new(confirmed.expect("a valid plan")));
     let mut results = Vec::new();
     for msg in console.run_group(task).await {
-        if let GroupMsg::Batch(_, reports) = msg {
+        if let BulkTaskResponse::Batch(_, reports) = msg {
             results.extend(reports.into_iter().map(|report| report.result));
         }
     }
@@ -172,7 +175,7 @@ async fn carry_out(console: &mut Console, deed: Deed, id: RecordId) -> Ended {
     if let Deed::ReadBack(intent) = deed {
         let entry = console
             .store
-            .read_back(LogId(intent))
+            .resolve_unknown_outcome(LogId(intent))
             .await
             .expect("the database answers");
         return Ended::Outcome(entry.and_then(|entry| entry.result));
@@ -195,7 +198,7 @@ async fn carry_out(console: &mut Console, deed: Deed, id: RecordId) -> Ended {
 }
 
 /// Goes the whole way of a person: read, plan, read again, arm, send.
-pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Outcome, Refused> {
+pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Outcome, StepRefusal> {
     let request = match deed {
         Deed::LookUp => Request::LookUp,
         Deed::Resume => Request::Resume,
@@ -216,9 +219,9 @@ pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
     Ok(console.act(armed).await.outcome)
 }
 
-async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Outcome, Refused> {
+async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Outcome, StepRefusal> {
     let facts = console.read(stuck).await;
-    let none = || Refused::new("there is no request", "");
+    let none = || StepRefusal::new("there is no request", "");
     let reason = "two look-ups found nothing";
     let consent = match deed {
         Deed::Ask => console.ask(stuck).await?,
@@ -238,19 +241,19 @@ async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
         | Deed::Withdraw => {
             let request = facts.approvals.first().ok_or_else(none)?;
             if deed == Deed::Approve {
-                let phrase = approval::approvable(request, &facts, &console.context)?
-                    .shown()
+                let phrase = approval::approval_phrase(request, &facts, &console.context)?
+                    .display_text()
                     .to_owned();
                 let input = OperatorInput {
                     reason: reason.to_owned(),
                     phrase,
                     ..OperatorInput::default()
                 };
-                approval::approve(request, &facts, &input, &console.context)?
+                approval::approve_request(request, &facts, &input, &console.context)?
             } else if deed == Deed::Refuse {
-                approval::refuse(request, reason, &console.context, facts.at)?
+                approval::refuse_approval_request(request, reason, &console.context, facts.at)?
             } else {
-                approval::withdraw(request, reason, &console.context)?
+                approval::withdraw_approval_request(request, reason, &console.context)?
             }
         }
     };

@@ -4,33 +4,33 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use demo::incident::{Ended, Story, Truth};
-use demo::world::World;
-use monitor::alarm::{self, Assessment, Level, Normals};
+use demo::incident::{ActualChargeOutcome, ResolutionCheckResult, SimulatedIncidentRecords};
+use demo::world::DemoEnvironment;
+use monitor::alarm::{self, AlarmAssessment, AlarmThresholds, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::rule::RuleState;
 use sqlx::{ConnectOptions, Connection};
-use store::background::Background;
+use store::background::BackgroundWorkOutcome;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use unstuck::demo::lab_policy;
+use unstuck::demo::demo_policy;
 
 /// Longer than any rule waits for its turn on a busy machine.
 const LIMIT: Duration = Duration::from_mins(3);
 
 /// A world and a console's store on it.
 struct Seat<'w> {
-    world: &'w World,
-    story: Story,
+    world: &'w DemoEnvironment,
+    story: SimulatedIncidentRecords,
     store: PgStore,
 }
 
 impl<'w> Seat<'w> {
-    async fn at(world: &'w World) -> Self {
-        let story = world.story().await.unwrap();
-        let mut options = StoreOptions::new(world.console_options());
-        options.policy = lab_policy();
+    async fn at(world: &'w DemoEnvironment) -> Self {
+        let story = world.wait_until_incident_set_up().await.unwrap();
+        let mut options = StoreOptions::new(world.operator_connect_options());
+        options.policy = demo_policy();
         options.poll_within = Duration::from_secs(20);
         options.read_within = Duration::from_secs(20);
         let store = PgStore::new(options);
@@ -44,13 +44,13 @@ impl<'w> Seat<'w> {
     }
 
     /// One picture, and a piece of the work beside it: the full audits.
-    async fn look(&self) -> (Snapshot, Assessment) {
+    async fn look(&self) -> (Snapshot, AlarmAssessment) {
         let snapshot = self.store.poll().await.unwrap();
         while !matches!(
-            self.store.run_background().await,
-            Ok(Background::Idle) | Err(_)
+            self.store.run_next_background_task().await,
+            Ok(BackgroundWorkOutcome::Idle) | Err(_)
         ) {}
-        let assessment = alarm::assess(&snapshot, &Normals::new());
+        let assessment = alarm::compute_alarms_for_snapshot(&snapshot, &AlarmThresholds::new());
         (snapshot, assessment)
     }
 
@@ -60,7 +60,7 @@ impl<'w> Seat<'w> {
         let look = async {
             loop {
                 let (snapshot, assessment) = self.look().await;
-                let line = alarm::check_line(&assessment, snapshot.db_now);
+                let line = alarm::check_command_status_line(&assessment, snapshot.db_now);
                 alarms = assessment
                     .alarms
                     .into_iter()
@@ -83,7 +83,7 @@ impl<'w> Seat<'w> {
     }
 
     /// The orders of the story whose truth is one of these.
-    fn orders(&self, truths: &[Truth]) -> BTreeSet<String> {
+    fn orders(&self, truths: &[ActualChargeOutcome]) -> BTreeSet<String> {
         let records = self
             .story
             .records
@@ -96,7 +96,13 @@ impl<'w> Seat<'w> {
     async fn refund_the_doubles(&self) {
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
         for record in &self.story.records {
-            for charge in self.world.provider().charges(&record.order).iter().skip(1) {
+            for charge in self
+                .world
+                .provider_control()
+                .list_order_charges(&record.order)
+                .iter()
+                .skip(1)
+            {
                 let url = format!("{}/v1/refunds", self.world.provider_url());
                 let body = serde_json::json!({"charge": charge.id});
                 assert!(
@@ -115,16 +121,16 @@ impl<'w> Seat<'w> {
 
     /// What is not true yet of what should be in the end.
     async fn not_yet(&self) -> Vec<String> {
-        let endings = self.world.endings().await.unwrap();
+        let endings = self.world.check_resolution_conditions().await.unwrap();
         let open = endings
             .into_iter()
-            .filter(|(_, ended)| *ended == Ended::NotYet);
+            .filter(|(_, ended)| *ended == ResolutionCheckResult::NotYet);
         open.map(|(ending, _)| format!("{ending:?}")).collect()
     }
 
     /// The record under which an order was paid.
     async fn record_of(&self, order: &str) -> RecordId {
-        let mut connection = self.world.admin_options().connect().await.unwrap();
+        let mut connection = self.world.admin_connect_options().connect().await.unwrap();
         let (scope, key): (String, String) = sqlx::query_as(
             "SELECT scope, key FROM payments WHERE order_id = $1 AND status = 'succeeded'",
         )
@@ -140,7 +146,7 @@ impl<'w> Seat<'w> {
     async fn timeline(&self, id: &RecordId) -> Vec<String> {
         let record_facts = self
             .store
-            .record_facts(id)
+            .load_record_with_history(id)
             .await
             .unwrap()
             .expect("it is there");
@@ -156,7 +162,7 @@ impl<'w> Seat<'w> {
     }
 
     async fn number(&self, sql: &'static str) -> i64 {
-        let mut connection = self.world.admin_options().connect().await.unwrap();
+        let mut connection = self.world.admin_connect_options().connect().await.unwrap();
         let number = sqlx::query_scalar(sql)
             .fetch_one(&mut connection)
             .await
@@ -186,10 +192,10 @@ fn breached(snapshot: &Snapshot, rule: &str) -> BTreeSet<String> {
 }
 
 fn count(snapshot: &Snapshot, signal: Signal) -> u64 {
-    snapshot.signal_count(signal).unwrap().count.least()
+    snapshot.signal_count(signal).unwrap().count.lower_bound()
 }
 
-pub async fn an_ordinary_day_raises_nothing(world: &World) {
+pub async fn an_ordinary_day_raises_nothing(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let mut looks = 0;
     let refused = "SELECT count(*) FROM api_requests WHERE status = 422";
@@ -209,10 +215,10 @@ pub async fn an_ordinary_day_raises_nothing(world: &World) {
     assert_eq!(seat.not_yet().await, Vec::<String>::new());
 }
 
-pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(world: &World) {
+pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat.named(&["24 requests refused"]).await;
-    let means = alarm::assess(&snapshot, &Normals::new())
+    let means = alarm::compute_alarms_for_snapshot(&snapshot, &AlarmThresholds::new())
         .alarms
         .remove(0)
         .consequence;
@@ -229,14 +235,17 @@ pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(world: &World) {
     );
 }
 
-pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &World) {
+pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["4 payments have lost their records", "pending too long"])
         .await;
     assert_eq!(
         breached(&snapshot, "I5"),
-        seat.orders(&[Truth::ChargedTwice, Truth::Charged])
+        seat.orders(&[
+            ActualChargeOutcome::ChargedTwice,
+            ActualChargeOutcome::Charged
+        ])
     );
     let report = snapshot
         .rules
@@ -252,7 +261,7 @@ pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &Worl
         .count();
     assert_eq!(
         again,
-        seat.orders(&[Truth::ChargedTwice]).len(),
+        seat.orders(&[ActualChargeOutcome::ChargedTwice]).len(),
         "{breaches:#?}"
     );
     let cron = snapshot
@@ -266,14 +275,14 @@ pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &Worl
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "RecordsKept"]);
 }
 
-pub async fn refunds_do_not_restore_deleted_records(world: &World) {
+pub async fn refunds_do_not_restore_deleted_records(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     seat.refund_the_doubles().await;
     // What was removed does not come back: that is the point.
     assert_eq!(seat.not_yet().await, ["RecordsKept"]);
 }
 
-pub async fn key_per_attempt_is_an_order_with_several_keys(world: &World) {
+pub async fn key_per_attempt_is_an_order_with_several_keys(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&[
@@ -283,12 +292,12 @@ pub async fn key_per_attempt_is_an_order_with_several_keys(world: &World) {
         .await;
     assert_eq!(
         breached(&snapshot, "I9"),
-        seat.orders(&[Truth::ChargedTwice])
+        seat.orders(&[ActualChargeOutcome::ChargedTwice])
     );
     assert!(seat.not_yet().await.contains(&"OneChargeEach".to_owned()));
 }
 
-pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &World) {
+pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat
         .named(&[
@@ -298,7 +307,10 @@ pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &World) 
         .await;
     assert_eq!(
         breached(&snapshot, "I14"),
-        seat.orders(&[Truth::ChargedTwice, Truth::Charged])
+        seat.orders(&[
+            ActualChargeOutcome::ChargedTwice,
+            ActualChargeOutcome::Charged
+        ])
     );
     assert!(
         alarms[0].contains("were marked failed"),
@@ -307,7 +319,7 @@ pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &World) 
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "DatabaseAgrees"]);
 }
 
-pub async fn refunds_do_not_correct_a_failed_payment(world: &World) {
+pub async fn refunds_do_not_correct_a_failed_payment(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     seat.refund_the_doubles().await;
     assert_eq!(
@@ -317,16 +329,19 @@ pub async fn refunds_do_not_correct_a_failed_payment(world: &World) {
     );
 }
 
-pub async fn a_global_key_is_an_answer_from_another_scope(world: &World) {
+pub async fn a_global_key_is_an_answer_from_another_scope(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat
         .named(&["3 requests got another client's response"])
         .await;
-    assert_eq!(breached(&snapshot, "I8"), seat.orders(&[Truth::Charged]));
+    assert_eq!(
+        breached(&snapshot, "I8"),
+        seat.orders(&[ActualChargeOutcome::Charged])
+    );
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
 }
 
-pub async fn a_tight_fingerprint_is_honest_retries_refused(world: &World) {
+pub async fn a_tight_fingerprint_is_honest_retries_refused(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let words = [
         "3 keys were refused although",
@@ -336,23 +351,31 @@ pub async fn a_tight_fingerprint_is_honest_retries_refused(world: &World) {
     let (snapshot, _) = seat.named(&words).await;
     assert_eq!(
         breached(&snapshot, "I15"),
-        seat.orders(&[Truth::ChargedTwice, Truth::Charged])
+        seat.orders(&[
+            ActualChargeOutcome::ChargedTwice,
+            ActualChargeOutcome::Charged
+        ])
     );
     assert_eq!(
         breached(&snapshot, "I1"),
-        seat.orders(&[Truth::ChargedTwice])
+        seat.orders(&[ActualChargeOutcome::ChargedTwice])
     );
 }
 
-pub async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge(world: &World) {
+pub async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["3 leases were shorter", "3 records stuck"])
         .await;
-    assert_eq!(breached(&snapshot, "I7"), seat.orders(&[Truth::Charged]));
-    for order in seat.orders(&[Truth::Charged]) {
+    assert_eq!(
+        breached(&snapshot, "I7"),
+        seat.orders(&[ActualChargeOutcome::Charged])
+    );
+    for order in seat.orders(&[ActualChargeOutcome::Charged]) {
         assert_eq!(
-            seat.world.provider().charges_for_order(&order),
+            seat.world
+                .provider_control()
+                .count_succeeded_or_open_charges(&order),
             1,
             "the provider key kept it to one"
         );
@@ -360,28 +383,29 @@ pub async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge(world:
     assert!(seat.not_yet().await.contains(&"NothingStuck".to_owned()));
 }
 
-pub async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice(world: &World) {
+pub async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["lost their records", "2 orders were paid more than once"])
         .await;
     assert_eq!(
         breached(&snapshot, "I1"),
-        seat.orders(&[Truth::ChargedTwice])
+        seat.orders(&[ActualChargeOutcome::ChargedTwice])
     );
-    assert!(
-        breached(&snapshot, "I5").is_superset(&seat.orders(&[Truth::ChargedTwice, Truth::Charged]))
-    );
+    assert!(breached(&snapshot, "I5").is_superset(&seat.orders(&[
+        ActualChargeOutcome::ChargedTwice,
+        ActualChargeOutcome::Charged
+    ])));
     assert_eq!(seat.not_yet().await, ["OneChargeEach"]);
 }
 
-pub async fn refunds_end_the_incident(world: &World) {
+pub async fn refunds_end_the_incident(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     seat.refund_the_doubles().await;
     assert_eq!(seat.not_yet().await, Vec::<String>::new());
 }
 
-pub async fn a_lost_webhook_is_unknown_payments_and_no_event(world: &World) {
+pub async fn a_lost_webhook_is_unknown_payments_and_no_event(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["4 records stuck", "4 payments with unknown outcome"])
@@ -395,7 +419,7 @@ pub async fn a_lost_webhook_is_unknown_payments_and_no_event(world: &World) {
     assert!(seat.not_yet().await.contains(&"DatabaseAgrees".to_owned()));
 }
 
-pub async fn orphan_charges_are_named_by_ref_and_amount(world: &World) {
+pub async fn orphan_charges_are_named_by_ref_and_amount(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat.named(&["3 charges in the settlement reports"]).await;
     let report = snapshot
@@ -410,10 +434,10 @@ pub async fn orphan_charges_are_named_by_ref_and_amount(world: &World) {
         .iter()
         .filter_map(|b| b.reference.clone())
         .collect();
-    let orders = seat.orders(&[Truth::Charged]);
+    let orders = seat.orders(&[ActualChargeOutcome::Charged]);
     let charges = orders
         .iter()
-        .flat_map(|order| seat.world.provider().charges(order))
+        .flat_map(|order| seat.world.provider_control().list_order_charges(order))
         .map(|charge| charge.id);
     assert_eq!(named, charges.collect());
     assert!(
@@ -425,10 +449,13 @@ pub async fn orphan_charges_are_named_by_ref_and_amount(world: &World) {
     assert_eq!(seat.not_yet().await, ["NoOrphan"]);
 }
 
-pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &World) {
+pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &DemoEnvironment) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat.named(&["4 paid orders have stalled"]).await;
-    assert_eq!(breached(&snapshot, "I13"), seat.orders(&[Truth::Charged]));
+    assert_eq!(
+        breached(&snapshot, "I13"),
+        seat.orders(&[ActualChargeOutcome::Charged])
+    );
     assert_eq!(alarms.len(), 1, "the payments are fine: {alarms:?}");
     assert_eq!(seat.not_yet().await, ["Shipped"]);
     let report = snapshot
@@ -436,7 +463,7 @@ pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &World) {
         .iter()
         .find(|report| report.rule.id == "I13")
         .unwrap();
-    let breach = report.breaches().first().unwrap();
+    let breach = report.violations().first().unwrap();
     let id = seat
         .record_of(breach.order.as_ref().unwrap().as_str())
         .await;
@@ -469,9 +496,9 @@ pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &World) {
         "{reported:#?}"
     );
     seat.world
-        .carrier()
+        .carrier_control()
         .unwrap()
-        .set_reach(demo::provider::Reach::Up);
+        .set_availability(demo::provider::EndpointAvailability::Up);
     let shipped = async {
         while !seat.not_yet().await.is_empty() {
             tokio::time::sleep(Duration::from_millis(200)).await;

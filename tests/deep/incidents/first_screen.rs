@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use demo::incident::{self, StuckRecord, Truth};
-use demo::world::World;
+use demo::incident::{self, ActualChargeOutcome, IncidentAffectedPayment};
+use demo::world::DemoEnvironment;
 use regex::Regex;
 use tokio::task::block_in_place;
 
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_mins(2);
 struct Expectation {
     incident: &'static str,
     /// Which records of the story the sentence counts.
-    counts: fn(&StuckRecord) -> bool,
+    counts: fn(&IncidentAffectedPayment) -> bool,
     /// What follows their number.
     what: &'static str,
     why: &'static str,
@@ -27,13 +27,14 @@ struct Expectation {
     advice: &'static [&'static str],
 }
 
-const FINISH: &[&str] = &["charged but not recorded", "DO F finish"];
+const FINISH: &[&str] = &["charged but not recorded", "DO F resume"];
 const LOOK_UP: &[&str] = &["AT LABPAY", "DO "];
 const SEE_CONFLICTS: &[&str] = &["DO Tab 4"];
 const SEE_RULE: &[&str] = &["DO See rule", "in tab 5."];
 
-const ALL: fn(&StuckRecord) -> bool = |_| true;
-const TWICE: fn(&StuckRecord) -> bool = |record| record.truth == Truth::ChargedTwice;
+const ALL: fn(&IncidentAffectedPayment) -> bool = |_| true;
+const TWICE: fn(&IncidentAffectedPayment) -> bool =
+    |record| record.truth == ActualChargeOutcome::ChargedTwice;
 
 #[rustfmt::skip]
 const EXPECTATIONS: [Expectation; 14] = [
@@ -84,7 +85,7 @@ fn shown(console: &mut Pty, words: &[String]) -> String {
 }
 
 /// Two deploys that did nothing, in the minutes before.
-pub async fn deploy_innocently(world: &World) {
+pub async fn deploy_innocently(world: &DemoEnvironment) {
     let mut dice = fastrand::Rng::with_seed(world.options().seed);
     for _ in 0..2 {
         let what = format!(
@@ -111,7 +112,7 @@ pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
         .iter()
         .find(|reported| reported.incident == name)
         .expect("every incident but the calm day has its row");
-    let story = world.story().await.unwrap();
+    let story = world.wait_until_incident_set_up().await.unwrap();
     let counted: Vec<_> = story
         .records
         .iter()
@@ -157,8 +158,8 @@ pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
     assert!(!blamed.is_match(&screen), "{screen}");
 }
 
-pub async fn without_the_events_no_cause_is_invented(world: &World) {
-    let story = world.story().await.unwrap();
+pub async fn without_the_events_no_cause_is_invented(world: &DemoEnvironment) {
+    let story = world.wait_until_incident_set_up().await.unwrap();
     ask(
         world,
         "UPDATE service_events SET at = at - interval '1 day' WHERE who <> 'innocent'",
@@ -172,7 +173,7 @@ pub async fn without_the_events_no_cause_is_invented(world: &World) {
     assert!(!screen.contains("killed"), "{screen}");
 }
 
-pub async fn a_calm_day_shows_no_alarm(world: &World) {
+pub async fn a_calm_day_shows_no_alarm(world: &DemoEnvironment) {
     let team = Team::for_world(world).await;
     let mut console = team.console(&[]).start();
     console.wait_for("Nothing stuck, nothing unknown");
@@ -193,9 +194,12 @@ async fn two_incidents_at_once_are_both_named() {
         (&EXPECTATIONS[10], &EXPECTATIONS[4]),
     ] {
         let world = world(first.incident, seed).await;
-        let mut records = world.story().await.unwrap().records;
+        let mut records = world.wait_until_incident_set_up().await.unwrap().records;
         let more = world
-            .stage_another_incident(incident::find(second.incident).unwrap(), seed + 1)
+            .simulate_another_incident(
+                incident::find_incident_by_name(second.incident).unwrap(),
+                seed + 1,
+            )
             .await
             .unwrap();
         records.extend(more.records.into_iter().filter(second.counts));

@@ -1,7 +1,7 @@
 //! A drill can be practised to its end with what a world has: two logins, the demo's times, a recoverer whose sweep is off.
 
-use demo::incident::{Ended, Truth};
-use demo::world::World;
+use demo::incident::{ActualChargeOutcome, ResolutionCheckResult};
+use demo::world::DemoEnvironment;
 use guard::log::Outcome;
 use payments::ids::RecordId;
 
@@ -9,8 +9,8 @@ use crate::support::PATIENCE;
 use crate::support::retry_approval::Two;
 use crate::support::scene::Stuck;
 
-pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &World) {
-    let story = world.story().await.unwrap();
+pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &DemoEnvironment) {
+    let story = world.wait_until_incident_set_up().await.unwrap();
     let mut two = Two::in_world(world).await;
     for record in &story.records {
         let id = RecordId::new(&record.scope, &record.key);
@@ -20,8 +20,8 @@ pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &Worl
             amount: record.amount,
         };
         let charges = match record.truth {
-            Truth::Charged | Truth::Declined => {
-                if record.truth == Truth::Declined {
+            ActualChargeOutcome::Charged | ActualChargeOutcome::Declined => {
+                if record.truth == ActualChargeOutcome::Declined {
                     two.kim.settled().await;
                 }
                 let outcome = two.kim.resume(&stuck).await;
@@ -29,13 +29,15 @@ pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &Worl
                     matches!(outcome, Outcome::Done { .. }),
                     "{record:?}: {outcome:?}"
                 );
-                usize::from(record.truth == Truth::Charged)
+                usize::from(record.truth == ActualChargeOutcome::Charged)
             }
-            Truth::Absent => {
+            ActualChargeOutcome::Absent => {
                 two.retry_request(&stuck).await;
                 1
             }
-            Truth::Open | Truth::ChargedTwice => panic!("nothing is open or doubled in this story"),
+            ActualChargeOutcome::Open | ActualChargeOutcome::ChargedTwice => {
+                panic!("nothing is open or doubled in this story")
+            }
         };
         let done = async {
             while two.kim.read(&stuck).await.detail.response_code.is_none() {
@@ -46,12 +48,19 @@ pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &Worl
             .await
             .expect("the record is done");
         assert_eq!(
-            world.provider().charges_for_order(&record.order),
+            world
+                .provider_control()
+                .count_succeeded_or_open_charges(&record.order),
             charges,
             "{record:?}"
         );
     }
-    for (ending, ended) in world.endings().await.unwrap() {
-        assert_eq!(ended, Ended::Well, "{}", ending.sentence());
+    for (ending, ended) in world.check_resolution_conditions().await.unwrap() {
+        assert_eq!(
+            ended,
+            ResolutionCheckResult::Well,
+            "{}",
+            ending.description()
+        );
     }
 }

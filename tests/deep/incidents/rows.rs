@@ -1,17 +1,17 @@
 //! An incident leaves the rows and charges that it describes, and its seed determines them.
 
-use demo::incident::Truth;
+use demo::incident::ActualChargeOutcome;
 use demo::provider::ChargeStatus;
-use demo::world::World;
+use demo::world::DemoEnvironment;
 use sqlx::{ConnectOptions, Row};
 
 use crate::support::cluster::shared;
 use crate::support::team::world;
 
 /// What a story left in the database and at the provider, without times.
-async fn payment_rows(world: &World) -> Vec<String> {
-    world.story().await.unwrap();
-    let mut connection = world.admin_options().connect().await.unwrap();
+async fn payment_rows(world: &DemoEnvironment) -> Vec<String> {
+    world.wait_until_incident_set_up().await.unwrap();
+    let mut connection = world.admin_connect_options().connect().await.unwrap();
     let rows = sqlx::query(
         "SELECT concat_ws(' ', p.scope, p.key, p.order_id, k.status, k.recovery_point, k.attempt, k.provider_ref, p.status, p.amount, p.currency) AS line, p.order_id
          FROM payments p LEFT JOIN idempotency_keys k USING (scope, key) ORDER BY p.order_id, p.created_at",
@@ -23,8 +23,8 @@ async fn payment_rows(world: &World) -> Vec<String> {
         .map(|row| {
             let order: String = row.get("order_id");
             let charges: Vec<String> = world
-                .provider()
-                .charges(&order)
+                .provider_control()
+                .list_order_charges(&order)
                 .iter()
                 .map(|c| format!("{} {:?}", c.id, c.status))
                 .collect();
@@ -33,10 +33,10 @@ async fn payment_rows(world: &World) -> Vec<String> {
         .collect()
 }
 
-pub async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about(world: &World) {
-    let story = world.story().await.unwrap();
+pub async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about(world: &DemoEnvironment) {
+    let story = world.wait_until_incident_set_up().await.unwrap();
     assert_eq!(story.records.len(), 6);
-    let mut connection = world.admin_options().connect().await.unwrap();
+    let mut connection = world.admin_connect_options().connect().await.unwrap();
     for stuck in &story.records {
         let row = sqlx::query(
             "SELECT k.recovery_point, k.attempt, p.status, p.amount FROM idempotency_keys k JOIN payments p USING (scope, key)
@@ -53,16 +53,18 @@ pub async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about(world: 
             (row.get::<i32, _>("attempt"), row.get::<i64, _>("amount")),
             (1, stuck.amount)
         );
-        let charges = world.provider().charges(&stuck.order);
+        let charges = world.provider_control().list_order_charges(&stuck.order);
         match stuck.truth {
-            Truth::Charged => {
+            ActualChargeOutcome::Charged => {
                 assert!(charges.len() == 1 && charges[0].status == ChargeStatus::Succeeded);
             }
-            Truth::Declined => {
+            ActualChargeOutcome::Declined => {
                 assert!(charges.len() == 1 && charges[0].status == ChargeStatus::Failed);
             }
-            Truth::Absent => assert!(charges.is_empty()),
-            Truth::Open | Truth::ChargedTwice => panic!("nothing is open or doubled in this story"),
+            ActualChargeOutcome::Absent => assert!(charges.is_empty()),
+            ActualChargeOutcome::Open | ActualChargeOutcome::ChargedTwice => {
+                panic!("nothing is open or doubled in this story")
+            }
         }
     }
     let conflicts: i64 = sqlx::query_scalar("SELECT count(*) FROM api_requests WHERE status = 409")
@@ -72,16 +74,16 @@ pub async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about(world: 
     assert_eq!(conflicts, 12);
     assert!(
         world
-            .provider()
+            .provider_control()
             .access_log()
             .iter()
             .all(|access| access.client.starts_with("payment-service/"))
     );
 }
 
-pub async fn slow_provider_leaves_unknown_payments(world: &World) {
-    let story = world.story().await.unwrap();
-    let mut connection = world.admin_options().connect().await.unwrap();
+pub async fn slow_provider_leaves_unknown_payments(world: &DemoEnvironment) {
+    let story = world.wait_until_incident_set_up().await.unwrap();
+    let mut connection = world.admin_connect_options().connect().await.unwrap();
     let unknown: i64 = sqlx::query_scalar(
         "SELECT count(*) FROM payments p JOIN idempotency_keys k USING (scope, key)
          WHERE p.status = 'unknown' AND k.status = 'processing' AND k.recovery_point = 'provider_called'",
@@ -96,7 +98,12 @@ pub async fn slow_provider_leaves_unknown_payments(world: &World) {
             .await
             .unwrap();
     assert_eq!(usize::try_from(timeouts).unwrap(), story.records.len());
-    for truth in [Truth::Charged, Truth::Declined, Truth::Open, Truth::Absent] {
+    for truth in [
+        ActualChargeOutcome::Charged,
+        ActualChargeOutcome::Declined,
+        ActualChargeOutcome::Open,
+        ActualChargeOutcome::Absent,
+    ] {
         assert!(
             story.records.iter().any(|stuck| stuck.truth == truth),
             "{truth:?}"
@@ -105,10 +112,10 @@ pub async fn slow_provider_leaves_unknown_payments(world: &World) {
 }
 
 /// Stages the incident a second time, while `world` is still staging it, and compares the two.
-pub async fn the_same_seed_gives_the_same_rows(world: &World) {
+pub async fn the_same_seed_gives_the_same_rows(world: &DemoEnvironment) {
     let repeat = async {
         let options = world.options().clone();
-        let second = Box::pin(World::start_in(shared().await, options))
+        let second = Box::pin(DemoEnvironment::start_on_cluster(shared().await, options))
             .await
             .unwrap();
         let rows = payment_rows(&second).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use demo::incident;
 use demo::traffic::TrafficRate;
-use demo::world::{World, WorldOptions};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 
@@ -17,7 +17,7 @@ use crate::support::proof::LogGuard;
 use crate::support::team::{ask, setting};
 
 pub struct StagedIncident {
-    world: World,
+    world: DemoEnvironment,
     /// The database's second of the day when the staging began.
     pub began: i64,
     /// The database's second of the day when the staging ended.
@@ -27,9 +27,9 @@ pub struct StagedIncident {
 }
 
 impl Deref for StagedIncident {
-    type Target = World;
+    type Target = DemoEnvironment;
 
-    fn deref(&self) -> &World {
+    fn deref(&self) -> &DemoEnvironment {
         &self.world
     }
 }
@@ -38,7 +38,7 @@ impl StagedIncident {
     /// Stages the incident. Unless it has other traffic, this also checks that its seed reproduces it.
     pub async fn start(name: &str) -> Self {
         let cluster = shared().await;
-        let world = Box::pin(World::start_in(cluster, options(name)))
+        let world = Box::pin(DemoEnvironment::start_on_cluster(cluster, options(name)))
             .await
             .unwrap();
         let began = second_of_day(&world).await;
@@ -51,7 +51,7 @@ impl StagedIncident {
         };
         let staging = async {
             first_screen::deploy_innocently(&staged).await;
-            staged.story().await.unwrap();
+            staged.wait_until_incident_set_up().await.unwrap();
             second_of_day(&staged).await
         };
         let repetition = async {
@@ -88,28 +88,30 @@ impl StagedIncident {
 
 /// On a busy machine, an ordinary call can exceed the demo's timeout of two seconds and spoil the incident. Only the incidents that
 /// are about that timeout keep it.
-fn options(name: &str) -> WorldOptions {
-    let quiet = WorldOptions {
+fn options(name: &str) -> DemoEnvironmentOptions {
+    let quiet = DemoEnvironmentOptions {
         seed: setting("UNSTUCK_SEED", 11),
-        ..WorldOptions::quiet(Some(incident::find(name).unwrap()))
+        ..DemoEnvironmentOptions::without_traffic(Some(
+            incident::find_incident_by_name(name).unwrap(),
+        ))
     };
     match name {
         "slow-provider" | "timeout-as-failed" => quiet,
-        "calm" => WorldOptions {
+        "calm" => DemoEnvironmentOptions {
             seed: setting("UNSTUCK_SEED", 7),
             traffic: TrafficRate::PerSecond(4),
             lease: Duration::from_mins(2),
             provider_timeout: Duration::from_mins(1),
             ..quiet
         },
-        _ => WorldOptions {
+        _ => DemoEnvironmentOptions {
             provider_timeout: Duration::from_secs(5),
             ..quiet
         },
     }
 }
 
-async fn second_of_day(world: &World) -> i64 {
+async fn second_of_day(world: &DemoEnvironment) -> i64 {
     let query = "SELECT extract(epoch FROM clock_timestamp())::bigint % 86400";
     ask(world, query).await[0].parse().unwrap()
 }

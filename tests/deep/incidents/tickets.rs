@@ -4,29 +4,29 @@
 use std::fs;
 use std::time::Duration;
 
-use demo::incident::{StuckRecord, Truth};
+use demo::incident::{ActualChargeOutcome, IncidentAffectedPayment};
 use demo::provider::ChargeStatus;
-use demo::world::World;
+use demo::world::DemoEnvironment;
 use mapping::named_query::NamedQuery;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 use tempfile::TempDir;
-use unstuck::demo::lab_policy;
+use unstuck::demo::demo_policy;
 
 use crate::support::launch::binary;
 
 /// A world whose story is told, and a desk of support on it.
 struct Desk<'w> {
-    world: &'w World,
-    records: Vec<StuckRecord>,
+    world: &'w DemoEnvironment,
+    records: Vec<IncidentAffectedPayment>,
     folder: TempDir,
 }
 
 impl<'w> Desk<'w> {
-    async fn at(world: &'w World) -> Self {
-        let records = world.story().await.unwrap().records;
+    async fn at(world: &'w DemoEnvironment) -> Self {
+        let records = world.wait_until_incident_set_up().await.unwrap().records;
         let folder = tempfile::tempdir().unwrap();
         let config = format!(
             "[environments.demo]\nkind = \"demo\"\n[providers.labpay]\nfile = \"lab.toml\"\nbase_url = \"{}\"\n\
@@ -52,7 +52,7 @@ impl<'w> Desk<'w> {
             .current_dir(self.folder.path())
             .env_clear();
         command
-            .env("UNSTUCK_DATABASE_URL", self.world.console_url())
+            .env("UNSTUCK_DATABASE_URL", self.world.operator_database_url())
             .env("USER", "dana");
         let ran = command.output().await.unwrap();
         let output = String::from_utf8_lossy(&ran.stdout).into_owned();
@@ -67,7 +67,11 @@ impl<'w> Desk<'w> {
 
     /// The charges of an order that the provider itself counts.
     fn counted(&self, order: &str) -> Vec<String> {
-        let charges = self.world.provider().charges(order).into_iter();
+        let charges = self
+            .world
+            .provider_control()
+            .list_order_charges(order)
+            .into_iter();
         let mut all: Vec<String> = charges
             .filter(|charge| charge.status == ChargeStatus::Succeeded)
             .map(|charge| charge.id)
@@ -79,7 +83,7 @@ impl<'w> Desk<'w> {
     /// Every record of the story is answered with the charges that the provider counts; gives the verdicts.
     async fn answers(
         &self,
-        wanted: impl Fn(&StuckRecord, usize) -> (&'static str, Option<&'static str>),
+        wanted: impl Fn(&IncidentAffectedPayment, usize) -> (&'static str, Option<&'static str>),
     ) {
         assert!(!self.records.is_empty());
         for record in &self.records {
@@ -166,7 +170,7 @@ impl<'w> Desk<'w> {
 fn twice(
     cause: &'static str,
     once: &'static str,
-) -> impl Fn(&StuckRecord, usize) -> (&'static str, Option<&'static str>) {
+) -> impl Fn(&IncidentAffectedPayment, usize) -> (&'static str, Option<&'static str>) {
     move |_, charges| match charges {
         0 => ("not_charged", None),
         1 => (once, None),
@@ -174,13 +178,13 @@ fn twice(
     }
 }
 
-pub async fn keys_that_a_cron_removed(world: &World) {
+pub async fn keys_that_a_cron_removed(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     Box::pin(
         desk.answers(|record, charges| match (record.truth, charges) {
-            (Truth::ChargedTwice, 2) => ("charged_twice", Some("record_deleted")),
+            (ActualChargeOutcome::ChargedTwice, 2) => ("charged_twice", Some("record_deleted")),
             // Its client did not try again: one charge, and books that lost the record of it.
-            (Truth::Charged, 1) => ("paid_not_recorded", None),
+            (ActualChargeOutcome::Charged, 1) => ("paid_not_recorded", None),
             other => panic!("{other:?}"),
         }),
     )
@@ -192,13 +196,13 @@ pub async fn keys_that_a_cron_removed(world: &World) {
     );
 }
 
-pub async fn a_new_key_for_every_attempt(world: &World) {
+pub async fn a_new_key_for_every_attempt(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("new_key_per_attempt", "charged_once"))).await;
     desk.others("new_key_per_attempt").await;
 }
 
-pub async fn a_time_out_that_was_taken_for_a_failure(world: &World) {
+pub async fn a_time_out_that_was_taken_for_a_failure(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("timeout_marked_failed", "paid_not_recorded"))).await;
     assert_eq!(
@@ -207,18 +211,18 @@ pub async fn a_time_out_that_was_taken_for_a_failure(world: &World) {
     );
 }
 
-pub async fn keys_that_expired_too_early(world: &World) {
+pub async fn keys_that_expired_too_early(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("key_expired", "charged_once"))).await;
     desk.others("key_expired").await;
 }
 
-pub async fn honest_retries_that_were_refused(world: &World) {
+pub async fn honest_retries_that_were_refused(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("new_key_per_attempt", "charged_once"))).await;
 }
 
-pub async fn an_answer_that_reached_another_tenant(world: &World) {
+pub async fn an_answer_that_reached_another_tenant(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     assert!(!desk.records.is_empty());
     for record in &desk.records {
@@ -235,7 +239,7 @@ pub async fn an_answer_that_reached_another_tenant(world: &World) {
     }
 }
 
-pub async fn a_slow_provider_charges_nobody_twice(world: &World) {
+pub async fn a_slow_provider_charges_nobody_twice(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     assert!(!desk.records.is_empty());
     for record in &desk.records {
@@ -252,9 +256,9 @@ pub async fn a_slow_provider_charges_nobody_twice(world: &World) {
 }
 
 /// On a day with retries, refusals and declined cards nobody was charged twice, and no cause finds anybody.
-pub async fn an_ordinary_day_charges_nobody_twice(world: &World) {
+pub async fn an_ordinary_day_charges_nobody_twice(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
-    let mut admin = desk.world.admin_options().connect().await.unwrap();
+    let mut admin = desk.world.admin_connect_options().connect().await.unwrap();
     // Some of each kind: paid at once, paid after a retry, declined.
     let some = "SELECT order_id, scope FROM (
         SELECT DISTINCT ON (p.status, r.status, r.replayed) p.order_id, p.scope
@@ -277,14 +281,17 @@ pub async fn an_ordinary_day_charges_nobody_twice(world: &World) {
         };
         assert_eq!(output["verdict"], wanted, "{order}: {output:#}");
     }
-    let mut options = StoreOptions::new(desk.world.console_options());
-    options.policy = lab_policy();
+    let mut options = StoreOptions::new(desk.world.operator_connect_options());
+    options.policy = demo_policy();
     let store = PgStore::new(options);
     let since = store.poll().await.unwrap().db_now - Duration::from_hours(1);
     for query in NamedQuery::all() {
         if let NamedQuery::Others(cause) = query {
             assert_eq!(
-                store.others(cause, since).await.unwrap(),
+                store
+                    .find_orders_with_same_cause(cause, since)
+                    .await
+                    .unwrap(),
                 Vec::new(),
                 "{cause:?}"
             );
@@ -293,12 +300,12 @@ pub async fn an_ordinary_day_charges_nobody_twice(world: &World) {
 }
 
 /// Before anybody asked the provider nothing is promised, and what cannot be found says so.
-pub async fn without_a_look_up_nobody_is_told_that_all_is_well(world: &World) {
+pub async fn without_a_look_up_nobody_is_told_that_all_is_well(world: &DemoEnvironment) {
     let desk = Box::pin(Desk::at(world)).await;
     let record = desk
         .records
         .iter()
-        .find(|record| record.truth == Truth::Charged)
+        .find(|record| record.truth == ActualChargeOutcome::Charged)
         .unwrap();
     let (code, before) = desk.asked(&[&record.order, "--json"]).await;
     assert_eq!(

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use demo::provider::ChargeScript;
-use demo::service::{Recoverer, Service, ServiceOptions};
+use demo::provider::MockChargeBehaviour;
+use demo::service::{DemoPaymentService, RecoveryWorkerMode, ServiceOptions};
 use serde_json::{Value, json};
 use sqlx::PgPool;
 use sqlx::postgres::PgPoolOptions;
@@ -132,13 +132,13 @@ pub async fn finish(db: &PgPool, scope: &str, key: &str, attempt: i64, how: &See
 /// A service whose own recoverer does not run, and another in its place.
 async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
     let down = ServiceOptions {
-        recoverer: Recoverer::Down {
+        recoverer: RecoveryWorkerMode::Down {
             why: "another one is in its place",
         },
         ..brisk_service()
     };
     let mut scene = Scene::open("the contract", down).await;
-    let login = Service::recoverer_login(&mut scene.database)
+    let login = DemoPaymentService::create_recovery_worker_login(&mut scene.database)
         .await
         .unwrap()
         .application_name("port");
@@ -170,7 +170,7 @@ async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
     for record in &records {
         scene
             .desk()
-            .script_charge(&record.order, ChargeScript::default());
+            .set_mock_charge_behaviour(&record.order, MockChargeBehaviour::default());
     }
     (scene, two, ours, records)
 }
@@ -194,12 +194,13 @@ async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none()
         ids.push(two.retry_request(record).await);
     }
     scene.charge_directly(&records[1]).await;
-    scene
-        .desk()
-        .script_charge(&records[2].order, ChargeScript::declined("card_declined"));
+    scene.desk().set_mock_charge_behaviour(
+        &records[2].order,
+        MockChargeBehaviour::declined("card_declined"),
+    );
     serve(&ours.db, "port-1", 3.0, &ours).await.unwrap();
     for (record, status) in records.iter().zip(["succeeded", "succeeded", "failed"]) {
-        let charges = scene.desk().charges(&record.order);
+        let charges = scene.desk().list_order_charges(&record.order);
         assert_eq!(charges.len(), 1, "{record:?}: {charges:?}");
         assert!(
             scene.payments(&record.order).await.starts_with(status),
@@ -223,7 +224,12 @@ async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none()
         events(&scene, late).await,
         "taken: , refused: too late: nothing was sent"
     );
-    assert!(scene.desk().charges(&records[3].order).is_empty());
+    assert!(
+        scene
+            .desk()
+            .list_order_charges(&records[3].order)
+            .is_empty()
+    );
     // Taken by one that died; a client was next, and the restarted worker says how it ended.
     scene
         .run("SELECT unstuck.set_limit('resume_life_s', 900)")

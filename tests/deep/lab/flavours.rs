@@ -1,9 +1,12 @@
 //! Providers that can do less: what cannot be known is UNKNOWN, nobody is charged twice, and the truth comes by webhook.
 
-use demo::provider::{Answer, ChargeScript, Notice, ProviderFeatures, Sequence};
-use demo::service::{Recovered, ServiceOptions};
+use demo::provider::{
+    ChargeResponseDelivery, MockChargeBehaviour, ProviderFeatures, WebhookDeliveryMode,
+    WebhookSendOrder,
+};
+use demo::service::{RecoveryAttemptResult, ServiceOptions};
 use payments::ids::RecordId;
-use payments::policy::ProviderTerms;
+use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
 use super::town::{Town, by_hand};
@@ -19,7 +22,7 @@ fn done(payment: &str) -> (String, String) {
 /// A service that knows its provider reads no keys.
 fn without_keys() -> ServiceOptions {
     ServiceOptions {
-        terms: ProviderTerms {
+        terms: ProviderGuarantees {
             key_retention: None,
             settle: Seconds(2),
             escalate_after: None,
@@ -39,11 +42,16 @@ fn charges_asked(town: &Town) -> usize {
 
 #[tokio::test]
 async fn without_keys_an_ordinary_day_is_an_ordinary_day() {
-    let town = Town::open_with("no keys", ProviderFeatures::without_keys(), without_keys()).await;
+    let town = Town::open_with(
+        "no keys",
+        ProviderFeatures::without_idempotency_keys(),
+        without_keys(),
+    )
+    .await;
     assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 201);
     let again = town.pay("K-1", "ord_1", 500).await;
     assert_eq!((again.code, again.replayed), (201, true));
-    let charges = town.desk().charges("ord_1");
+    let charges = town.desk().list_order_charges("ord_1");
     assert_eq!(
         (charges.len(), charges[0].idempotency_key.clone()),
         (1, None)
@@ -54,22 +62,22 @@ async fn without_keys_an_ordinary_day_is_an_ordinary_day() {
 async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
     let town = Town::open_with(
         "no keys, lost",
-        ProviderFeatures::without_keys(),
+        ProviderFeatures::without_idempotency_keys(),
         without_keys(),
     )
     .await;
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_1",
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         },
     );
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_2",
-        ChargeScript {
-            answer: Answer::NeverArrived,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::NeverArrived,
+            ..MockChargeBehaviour::default()
         },
     );
     for order in ["ord_1", "ord_2"] {
@@ -82,10 +90,13 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
         town.much_later().await;
         let recovered = town
             .service
-            .recover(&RecordId::new("shop-eu", "ord_2"))
+            .recover_idempotency_record(&RecordId::new("shop-eu", "ord_2"))
             .await
             .unwrap();
-        assert!(matches!(recovered, Recovered::Left(_)), "{recovered:?}");
+        assert!(
+            matches!(recovered, RecoveryAttemptResult::Left(_)),
+            "{recovered:?}"
+        );
     }
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(town.state("ord_2").await, open("unknown"));
@@ -95,14 +106,19 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
 
 #[tokio::test]
 async fn without_look_up_the_payment_waits_for_the_webhook() {
-    let town = Town::open_with("no look-up", ProviderFeatures::without_lookup(), by_hand()).await;
+    let town = Town::open_with(
+        "no look-up",
+        ProviderFeatures::with_id_lookup_only(),
+        by_hand(),
+    )
+    .await;
     town.subscribe();
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_1",
-        ChargeScript {
-            answer: Answer::Lost,
-            notice: Some(Notice::Kept),
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            notice: Some(WebhookDeliveryMode::Kept),
+            ..MockChargeBehaviour::default()
         },
     );
     assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
@@ -112,14 +128,18 @@ async fn without_look_up_the_payment_waits_for_the_webhook() {
         town.much_later().await;
         let recovered = town
             .service
-            .recover(&RecordId::new("shop-eu", "K-1"))
+            .recover_idempotency_record(&RecordId::new("shop-eu", "K-1"))
             .await
             .unwrap();
-        assert!(matches!(recovered, Recovered::Left(_)), "{recovered:?}");
+        assert!(
+            matches!(recovered, RecoveryAttemptResult::Left(_)),
+            "{recovered:?}"
+        );
     }
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
-    town.desk().send_kept("ord_1", Sequence::AsHappened);
+    town.desk()
+        .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened);
     town.until(
         "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
         1,

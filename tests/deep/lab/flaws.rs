@@ -2,22 +2,22 @@
 
 use std::time::Duration;
 
-use demo::service::Job;
-use demo::service::{Flaw, ServiceBehaviour, ServiceOptions};
+use demo::service::BackgroundJob;
+use demo::service::{Flaw, ServiceFlawSet, ServiceOptions};
 use serde_json::json;
 
 use super::shop::{Shop, by_hand};
 
 /// A service with these flaws; it waits for its provider as long as the tests let it.
 async fn shop(flaws: &'static [Flaw]) -> Shop {
-    open("a flawed service", patient(ServiceBehaviour(flaws))).await
+    open("a flawed service", patient(ServiceFlawSet(flaws))).await
 }
 
 async fn open(name: &str, options: ServiceOptions) -> Shop {
     Shop::open(name, options).await
 }
 
-fn patient(conduct: ServiceBehaviour) -> ServiceOptions {
+fn patient(conduct: ServiceFlawSet) -> ServiceOptions {
     ServiceOptions {
         conduct,
         lease: Duration::from_mins(10),
@@ -45,9 +45,9 @@ async fn a_fingerprint_over_the_time_refuses_an_honest_retry() {
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 422);
     // So the client makes a new key, and nothing remembers the first.
-    shop.desk().forget_keys();
+    shop.desk().expire_idempotency_keys();
     assert_eq!(shop.pay(0, "K2", "ord", 100).await.unwrap().code, 201);
-    assert_eq!(shop.desk().charges_for_order("ord"), 2);
+    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,28 +59,28 @@ async fn without_a_lease_nobody_ever_goes_on() {
         assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 409);
     }
     assert_eq!(shop.record("K").await.0, "processing");
-    assert_eq!(shop.desk().charges_for_order("ord"), 1);
+    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_short_lease_puts_two_workers_on_one_charge() {
     let shop = shop(&[Flaw::ShortLease]).await;
-    shop.desk().hold("ord");
+    shop.desk().block_charge_requests("ord");
     let both = async {
         assert!(
             shop.desk()
-                .wait_for_held("ord", 1, Duration::from_mins(1))
+                .wait_for_blocked_requests("ord", 1, Duration::from_mins(1))
                 .await
         );
         shop.an_hour_passes().await;
         let second = shop.pay(1, "K", "ord", 100).await.unwrap();
-        shop.desk().release("ord");
+        shop.desk().unblock_charge_requests("ord");
         second.code
     };
     let (first, second) = tokio::join!(shop.pay(0, "K", "ord", 100), both);
     // The provider key keeps it to one charge, and the attempt keeps the former owner from writing.
     assert_eq!((first.unwrap().code, second), (409, 503));
-    assert_eq!(shop.desk().charges_for_order("ord"), 1);
+    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 1);
     let short = "SELECT count(*) FROM payment_attempts WHERE lease_until - started_at < interval '1 minute'";
     assert_eq!(shop.count(short).await, 2);
 }
@@ -91,7 +91,7 @@ async fn without_a_provider_key_a_dead_pod_is_a_second_charge() {
     shop.dies_after_the_charge("K", "ord", 100).await;
     shop.an_hour_passes().await;
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
-    assert_eq!(shop.desk().charges_for_order("ord"), 2);
+    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
     assert_eq!(
         shop.count("SELECT count(*) FROM provider_calls WHERE provider_key IS NOT NULL")
             .await,
@@ -101,7 +101,7 @@ async fn without_a_provider_key_a_dead_pod_is_a_second_charge() {
 
 #[tokio::test]
 async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
-    let conduct = ServiceBehaviour(&[Flaw::TimeoutAsFailed]);
+    let conduct = ServiceFlawSet(&[Flaw::TimeoutAsFailed]);
     let shop = open(
         "timeout",
         ServiceOptions {
@@ -110,7 +110,7 @@ async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
         },
     )
     .await;
-    shop.desk().hold("ord");
+    shop.desk().block_charge_requests("ord");
     let first = shop.pay(0, "K", "ord", 100).await.unwrap();
     assert_eq!(
         (first.code, &first.body["error"]["code"]),
@@ -118,10 +118,10 @@ async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
     );
     assert!(
         shop.desk()
-            .wait_for_held("ord", 1, Duration::from_mins(1))
+            .wait_for_blocked_requests("ord", 1, Duration::from_mins(1))
             .await
     );
-    shop.desk().release("ord");
+    shop.desk().unblock_charge_requests("ord");
     assert_eq!(shop.pay_when_free(0, "K2", "ord", 100).await.code, 201);
     assert!(
         shop.desk()
@@ -129,7 +129,7 @@ async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
             .await
     );
     assert_eq!(
-        shop.desk().charges("ord").len(),
+        shop.desk().list_order_charges("ord").len(),
         2,
         "the first was only slow"
     );
@@ -161,12 +161,16 @@ async fn a_record_that_expires_too_early_is_a_second_charge() {
     let shop = shop(&[Flaw::ShortTtl]).await;
     shop.pay(0, "K", "ord", 100).await.unwrap();
     shop.an_hour_passes().await;
-    shop.service.jobs().run(Job::Cron).await.unwrap();
+    shop.service
+        .background_jobs()
+        .run_once(BackgroundJob::Cron)
+        .await
+        .unwrap();
     // The provider's memory is no longer than ours.
-    shop.desk().forget_keys();
+    shop.desk().expire_idempotency_keys();
     let late = shop.pay(0, "K", "ord", 100).await.unwrap();
     assert_eq!((late.code, late.replayed), (201, false));
-    assert_eq!(shop.desk().charges_for_order("ord"), 2);
+    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
     assert_eq!(
         shop.count(SUCCEEDED).await,
         2,
@@ -184,7 +188,11 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
         let mut shop = shop(flaws).await;
         shop.dies_after_the_charge("K", "ord", 100).await;
         shop.an_hour_passes().await;
-        shop.service.jobs().run(Job::Cron).await.unwrap();
+        shop.service
+            .background_jobs()
+            .run_once(BackgroundJob::Cron)
+            .await
+            .unwrap();
         let cron = "SELECT count(*) FROM service_events WHERE kind = 'sweeper' AND what = 'removed 1 stuck keys'";
         assert_eq!(shop.count("SELECT count(*) FROM idempotency_keys").await, 0);
         assert_eq!(
@@ -197,13 +205,17 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
             code,
             "{flaws:?}"
         );
-        assert_eq!(shop.desk().charges_for_order("ord"), charges, "{flaws:?}");
+        assert_eq!(
+            shop.desk().count_succeeded_or_open_charges("ord"),
+            charges,
+            "{flaws:?}"
+        );
     }
 }
 
 #[tokio::test]
 async fn a_key_per_attempt_is_a_second_charge_at_the_best_service() {
-    let conduct = ServiceBehaviour(&[Flaw::KeyPerAttempt]);
+    let conduct = ServiceFlawSet(&[Flaw::KeyPerAttempt]);
     let shop = open(
         "client",
         ServiceOptions {
@@ -212,35 +224,35 @@ async fn a_key_per_attempt_is_a_second_charge_at_the_best_service() {
         },
     )
     .await;
-    shop.desk().hold("ord");
-    let first = conduct.client_key("7Q4K-91DM-X2PZ", 0);
-    let retry = conduct.client_key("7Q4K-91DM-X2PZ", 1);
+    shop.desk().block_charge_requests("ord");
+    let first = conduct.client_key_for_attempt("7Q4K-91DM-X2PZ", 0);
+    let retry = conduct.client_key_for_attempt("7Q4K-91DM-X2PZ", 1);
     assert_eq!(shop.pay(0, &first, "ord", 100).await.unwrap().code, 503);
     assert!(
         shop.desk()
-            .wait_for_held("ord", 1, Duration::from_mins(1))
+            .wait_for_blocked_requests("ord", 1, Duration::from_mins(1))
             .await
     );
-    shop.desk().release("ord");
+    shop.desk().unblock_charge_requests("ord");
     assert_eq!(shop.pay_when_free(1, &retry, "ord", 100).await.code, 201);
     assert!(
         shop.desk()
             .wait_for_charge("ord", Duration::from_mins(1))
             .await
     );
-    assert_eq!(shop.desk().charges("ord").len(), 2);
+    assert_eq!(shop.desk().list_order_charges("ord").len(), 2);
     // The service is the correct one: it holds the books to one payment, and the first stays for a person.
     assert_eq!(shop.count(SUCCEEDED).await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_record_stored_after_the_charge_lets_everybody_charge() {
-    let options = patient(ServiceBehaviour(&[Flaw::NoProviderKey, Flaw::StoredAfter]));
-    options.meetings.call("ord", 2);
+    let options = patient(ServiceFlawSet(&[Flaw::NoProviderKey, Flaw::StoredAfter]));
+    options.meetings.set_barrier("ord", 2);
     let shop = open("stored after", options).await;
     let (one, two) = tokio::join!(shop.pay(0, "K", "ord", 100), shop.pay(1, "K", "ord", 100));
     assert_eq!((one.unwrap().code, two.unwrap().code), (201, 201));
-    assert_eq!(shop.desk().charges_for_order("ord"), 2);
+    assert_eq!(shop.desk().count_succeeded_or_open_charges("ord"), 2);
     assert_eq!(shop.count(SUCCEEDED).await, 2);
     assert_eq!(
         shop.count("SELECT count(*) FROM idempotency_keys").await,

@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use demo::incident;
 use demo::traffic::TrafficRate;
-use demo::world::{World, WorldOptions};
-use engine::account::{Account, Setup};
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
+use engine::account::{Account, ProviderAccountSetup};
 use engine::clock;
-use engine::live::{Cadence, Persistence, Reconciler};
+use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use futures_util::StreamExt as _;
 use payments::ids::ProviderName;
-use payments::live::{Finding, FindingKind, Status};
+use payments::live::{Finding, FindingKind, LiveReconciliationStatus};
 use payments::policy::Policy;
 use payments::query::Window;
 use payments::time::Seconds;
-use provider::{HttpProvider, Limits};
+use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
@@ -44,29 +44,35 @@ async fn compared(
     done: impl Fn(&[Finding]) -> bool,
 ) -> Vec<Finding> {
     let traffic = TrafficRate::PerSecond(2);
-    let options = WorldOptions {
+    let options = DemoEnvironmentOptions {
         seed,
         traffic,
-        ..WorldOptions::quiet(Some(incident::find(name).unwrap()))
+        ..DemoEnvironmentOptions::without_traffic(Some(
+            incident::find_incident_by_name(name).unwrap(),
+        ))
     };
-    let world = World::start_in(shared().await, options).await.unwrap();
-    world.story().await.unwrap();
-    let store = PgStore::new(Scene::patient(StoreOptions::new(world.console_options())));
-    let adapter = provider::built_in("lab")
+    let world = DemoEnvironment::start_on_cluster(shared().await, options)
+        .await
+        .unwrap();
+    world.wait_until_incident_set_up().await.unwrap();
+    let store = PgStore::new(Scene::patient(StoreOptions::new(
+        world.operator_connect_options(),
+    )));
+    let adapter = provider::built_in_adapter("lab")
         .unwrap()
-        .named(ProviderName::new("labpay"))
-        .at(world.provider_url());
+        .with_provider_name(ProviderName::new("labpay"))
+        .with_base_address(world.provider_url());
     let provider = HttpProvider::open(
         adapter,
         &|_| None,
-        Limits {
+        ProviderRequestLimits {
             per_second: 500,
-            ..Limits::default()
+            ..ProviderRequestLimits::default()
         },
     )
     .unwrap();
     let mut reconciler = Reconciler::new(
-        Account::new(Setup {
+        Account::new(ProviderAccountSetup {
             provider: Arc::new(provider),
             other_providers: Vec::new(),
             policy: Policy {
@@ -74,16 +80,16 @@ async fn compared(
                 ..Policy::default()
             },
             databases: vec![("demo".to_owned(), Arc::new(store))],
-            persistence: Persistence::Memory,
+            persistence: ReconciliationPersistence::Memory,
             unselected_databases: Vec::new(),
         }),
-        Cadence::Once,
+        ReconciliationRunMode::Once,
     );
     let began = tokio::time::Instant::now();
     let found = loop {
-        let summary = reconciler.update(clock::now().0).await.remove(0);
+        let summary = reconciler.update_results(clock::now().0).await.remove(0);
         assert!(
-            !matches!(summary.status, Status::NotKnown { .. }),
+            !matches!(summary.status, LiveReconciliationStatus::NotKnown { .. }),
             "{summary:?}"
         );
         let found = summary.findings;
@@ -148,20 +154,25 @@ async fn an_ordinary_day_has_nothing_to_find() {
 
 #[tokio::test]
 async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
-    let lab = demo::provider::LabProvider::start(1).await.unwrap();
-    lab.desk().create_orphan_charge("ord_1", 100, "EUR");
+    let lab = demo::provider::DemoPaymentProvider::start(1).await.unwrap();
+    lab.test_control_handle()
+        .create_orphan_charge("ord_1", 100, "EUR");
     let (provider, now) = (adapter_at(&lab.url()), clock::now().0);
     let around = Window {
         from: Seconds(60).before(now),
         to: Seconds(60).after(now),
     };
-    let made = provider.charges_made(around.into()).await.unwrap().charges[0]
+    let made = provider
+        .list_next_charge_pages(around.into())
+        .await
+        .unwrap()
+        .charges[0]
         .created_at
         .unwrap();
     let from = made + chrono::TimeDelta::nanoseconds(1);
     assert_eq!(
         provider
-            .charges_made(Window { from, ..around }.into())
+            .list_next_charge_pages(Window { from, ..around }.into())
             .await
             .map(|listed| listed.charges.len()),
         Ok(1)

@@ -1,6 +1,9 @@
 //! The lab's provider behaves like a real one where it matters: keys, look-ups, pages, silence.
 
-use demo::provider::{Answer, ChargeScript, LabProvider, Reach, ResponseMode};
+use demo::provider::{
+    ChargeResponseDelivery, DefaultProviderBehaviour, DemoPaymentProvider, EndpointAvailability,
+    MockChargeBehaviour,
+};
 use serde_json::{Value, json};
 
 async fn get(url: String) -> (u16, Value) {
@@ -13,7 +16,12 @@ async fn get(url: String) -> (u16, Value) {
     (answer.status().as_u16(), answer.json().await.unwrap())
 }
 
-async fn charge(provider: &LabProvider, key: &str, order: &str, amount: i64) -> (u16, Value) {
+async fn charge(
+    provider: &DemoPaymentProvider,
+    key: &str,
+    order: &str,
+    amount: i64,
+) -> (u16, Value) {
     let client = reqwest::Client::builder()
         .no_proxy()
         .timeout(std::time::Duration::from_secs(20))
@@ -30,12 +38,12 @@ async fn charge(provider: &LabProvider, key: &str, order: &str, amount: i64) -> 
     (answer.status().as_u16(), answer.json().await.unwrap())
 }
 
-async fn started() -> LabProvider {
+async fn started() -> DemoPaymentProvider {
     // Clients of this build want a TLS provider even for plain HTTP; the service's clients install it, too.
     rustls::crypto::ring::default_provider()
         .install_default()
         .ok();
-    LabProvider::start(1).await.unwrap()
+    DemoPaymentProvider::start(1).await.unwrap()
 }
 
 #[tokio::test]
@@ -51,7 +59,12 @@ async fn one_key_is_one_charge() {
         (&made["livemode"], &made["captured"], &made["status"]),
         (&json!(false), &json!(100), &json!("succeeded"))
     );
-    assert_eq!(provider.desk().charges_for_order("ord_1"), 1);
+    assert_eq!(
+        provider
+            .test_control_handle()
+            .count_succeeded_or_open_charges("ord_1"),
+        1
+    );
     assert_eq!(
         get(format!(
             "{}/v1/charges/{}",
@@ -66,31 +79,31 @@ async fn one_key_is_one_charge() {
 #[tokio::test]
 async fn a_key_in_flight_is_a_conflict() {
     let provider = started().await;
-    provider.desk().script_charge(
+    provider.test_control_handle().set_mock_charge_behaviour(
         "ord_2",
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         },
     );
     let lost = charge(&provider, "k", "ord_2", 100);
     let mut lost = Box::pin(lost);
     let made = tokio::select! {
         _ = &mut lost => false,
-        made = async { provider.desk().wait_for_charge("ord_2", std::time::Duration::from_secs(30)).await } => made,
+        made = async { provider.test_control_handle().wait_for_charge("ord_2", std::time::Duration::from_secs(30)).await } => made,
     };
     assert!(made, "made, and its answer never sent");
     assert_eq!(charge(&provider, "k", "ord_2", 100).await.0, 200);
-    provider.desk().script_charge(
+    provider.test_control_handle().set_mock_charge_behaviour(
         "ord_3",
-        ChargeScript {
+        MockChargeBehaviour {
             latency: Some(std::time::Duration::from_secs(3)),
-            ..ChargeScript::default()
+            ..MockChargeBehaviour::default()
         },
     );
     let (first, second) = tokio::join!(charge(&provider, "k3", "ord_3", 1), async {
         while !provider
-            .desk()
+            .test_control_handle()
             .access_log()
             .iter()
             .any(|access| access.method == "POST")
@@ -156,17 +169,19 @@ async fn look_ups_page_to_their_end_and_absence_has_its_own_words() {
 #[tokio::test]
 async fn an_outage_is_no_answer_about_charges() {
     let provider = started().await;
-    provider.desk().set_response_mode(ResponseMode {
-        reading: Reach::Unavailable,
-        ..ResponseMode::default()
-    });
+    provider
+        .test_control_handle()
+        .set_default_behaviour(DefaultProviderBehaviour {
+            reading: EndpointAvailability::Unavailable,
+            ..DefaultProviderBehaviour::default()
+        });
     assert_eq!(
         get(format!("{}/v1/charges?reference=x", provider.url()))
             .await
             .0,
         503
     );
-    let log = provider.desk().access_log();
+    let log = provider.test_control_handle().access_log();
     assert_eq!(log.len(), 1);
     assert_eq!(
         (

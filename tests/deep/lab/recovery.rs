@@ -1,14 +1,14 @@
 //! What nobody of the service does: send a call too late, rely on a key too long, finish what is not certain.
 
-use demo::provider::{Answer, ChargeScript};
-use demo::service::{Recovered, Recoverer, ServiceOptions, StallPoint};
-use payments::policy::ProviderTerms;
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
+use demo::service::{InjectedHangPoint, RecoveryAttemptResult, RecoveryWorkerMode, ServiceOptions};
+use payments::policy::ProviderGuarantees;
 
 use crate::support::PATIENCE;
 use crate::support::retry_approval::{brisk, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
-async fn one(scene: &Scene, fate: ChargeScript) -> Stuck {
+async fn one(scene: &Scene, fate: MockChargeBehaviour) -> Stuck {
     scene
         .stuck_as([("ONE-ABCD".to_owned(), "ord_one".to_owned(), fate)].into_iter())
         .await
@@ -21,32 +21,39 @@ async fn a_pod_that_slept_past_its_lease_sends_nothing() {
     let stuck = one(&scene, never_arrived()).await;
     scene
         .desk()
-        .script_charge(&stuck.order, ChargeScript::default());
+        .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     scene
         .service
-        .stalls()
-        .hang(&stuck.order, StallPoint::BeforeCall);
+        .hang_injection_handle()
+        .set_hang_point(&stuck.order, InjectedHangPoint::BeforeCall);
     let waking = async {
         assert!(
-            scene.service.stalls().wait(&stuck.order, PATIENCE).await,
+            scene
+                .service
+                .hang_injection_handle()
+                .wait_until_request_hangs(&stuck.order, PATIENCE)
+                .await,
             "the pod is about to charge"
         );
         scene.until_expired(&stuck.id).await;
         // Somebody else may take the record now, and does not know that the pod will wake.
-        assert!(scene.desk().charges(&stuck.order).is_empty());
-        scene.service.stalls().wake(&stuck.order);
+        assert!(scene.desk().list_order_charges(&stuck.order).is_empty());
+        scene
+            .service
+            .hang_injection_handle()
+            .wake_hanging_worker(&stuck.order);
     };
     let (code, ()) = tokio::join!(scene.pay(0, &stuck), waking);
     assert_eq!(code, Some(409));
     assert!(
-        scene.desk().charges(&stuck.order).is_empty(),
+        scene.desk().list_order_charges(&stuck.order).is_empty(),
         "it woke and sent nothing"
     );
     let calls =
         "SELECT count(*) FROM provider_calls WHERE purpose = 'charge' AND finished_at IS NULL";
     assert_eq!(scene.number(calls).await, 0, "and says so");
     assert_eq!(crate::deep::races::insist(&scene, &stuck).await, 201);
-    assert_eq!(scene.desk().charges(&stuck.order).len(), 1);
+    assert_eq!(scene.desk().list_order_charges(&stuck.order).len(), 1);
     scene.close().await;
 }
 
@@ -56,13 +63,13 @@ async fn a_key_the_provider_may_have_forgotten_is_not_charged_with() {
     let stuck = one(&scene, never_arrived()).await;
     scene
         .desk()
-        .script_charge(&stuck.order, ChargeScript::default());
+        .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     // The record was made again a moment ago; an old request still knows the key.
     scene
         .run("UPDATE api_requests SET at = at - interval '23 hours' - interval '1 minute'")
         .await;
     assert_eq!(scene.pay(0, &stuck).await, Some(503));
-    assert!(scene.desk().charges(&stuck.order).is_empty());
+    assert!(scene.desk().list_order_charges(&stuck.order).is_empty());
     let why = "SELECT outcome FROM payment_attempts ORDER BY id DESC LIMIT 1";
     assert_eq!(
         scene.text(why).await,
@@ -76,7 +83,7 @@ async fn the_recovery_pass_charges_only_what_is_proven_absent() {
     let scene = Scene::open(
         "the sweep",
         ServiceOptions {
-            recoverer: Recoverer::On,
+            recoverer: RecoveryWorkerMode::On,
             ..brisk_service()
         },
     )
@@ -84,7 +91,7 @@ async fn the_recovery_pass_charges_only_what_is_proven_absent() {
     let stuck = one(&scene, never_arrived()).await;
     scene
         .desk()
-        .script_charge(&stuck.order, ChargeScript::default());
+        .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     let done = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
     scene.until(done, 1).await;
     crate::deep::races::paid_once(&scene, &stuck).await;
@@ -106,22 +113,26 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
     let scene = Scene::open("left", brisk_service()).await;
     let stuck = one(
         &scene,
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         },
     )
     .await;
     scene
         .desk()
-        .script_charge(&stuck.order, ChargeScript::default());
+        .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     scene
         .charge_with("a-client-with-a-key-of-its-own", &stuck)
         .await;
     let version = "SELECT unstuck.service_version('shop-eu', 'ONE-ABCD')";
     let before = scene.text(version).await;
-    let left = scene.service.recover(&stuck.id).await.unwrap();
-    let Recovered::Left(why) = &left else {
+    let left = scene
+        .service
+        .recover_idempotency_record(&stuck.id)
+        .await
+        .unwrap();
+    let RecoveryAttemptResult::Left(why) = &left else {
         panic!("{left:?}")
     };
     assert!(
@@ -135,7 +146,7 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_provider_that_promises_nothing_is_charged_once_by_a_key() {
     let (policy, terms) = brisk();
-    let terms = ProviderTerms {
+    let terms = ProviderGuarantees {
         key_retention: None,
         ..terms
     };
@@ -151,10 +162,10 @@ async fn a_provider_that_promises_nothing_is_charged_once_by_a_key() {
     let stuck = one(&scene, never_arrived()).await;
     scene
         .desk()
-        .script_charge(&stuck.order, ChargeScript::default());
+        .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
     assert_eq!(scene.pay(0, &stuck).await, Some(503));
     assert!(
-        scene.desk().charges(&stuck.order).is_empty(),
+        scene.desk().list_order_charges(&stuck.order).is_empty(),
         "the first call may still be under way"
     );
     scene.close().await;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use demo::provider::{Answer, ChargeScript, ProviderFeatures};
-use demo::service::{Recoverer, ServiceOptions};
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour, ProviderFeatures};
+use demo::service::{RecoveryWorkerMode, ServiceOptions};
 
 use super::town::{Town, by_hand};
 
@@ -12,7 +12,7 @@ use super::town::{Town, by_hand};
 fn with_recovery_workers() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_hours(1),
-        recoverer: Recoverer::On,
+        recoverer: RecoveryWorkerMode::On,
         recovery_workers: 3,
         ..by_hand()
     }
@@ -21,11 +21,11 @@ fn with_recovery_workers() -> ServiceOptions {
 async fn lost(town: &Town, orders: usize) {
     for n in 0..orders {
         let order = format!("ord_{n}");
-        town.desk().script_charge(
+        town.desk().set_mock_charge_behaviour(
             &order,
-            ChargeScript {
-                answer: Answer::Lost,
-                ..ChargeScript::default()
+            MockChargeBehaviour {
+                answer: ChargeResponseDelivery::Lost,
+                ..MockChargeBehaviour::default()
             },
         );
     }
@@ -138,5 +138,5 @@ async fn a_record_that_is_locked_is_passed_by_and_the_turns_of_a_dead_worker_go_
         4,
     )
     .await;
-    assert_eq!(town.desk().charges("ord_0").len(), 1);
+    assert_eq!(town.desk().list_order_charges("ord_0").len(), 1);
 }

@@ -1,7 +1,7 @@
 //! Settlement: every report is imported once and whole, and says how it compares with the books.
 
-use demo::provider::{Answer, ChargeScript, ProviderFeatures};
-use demo::service::Job;
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour, ProviderFeatures};
+use demo::service::BackgroundJob;
 
 use super::town::{Town, by_hand};
 
@@ -26,29 +26,42 @@ async fn payment_rows_that_agree_are_accounted_for_and_a_report_is_imported_once
         );
     }
     assert_eq!(
-        town.run(Job::Reconcile).await.seen,
+        town.run(BackgroundJob::Reconcile).await.seen,
         0,
         "no report is closed yet"
     );
-    town.desk().close_report().unwrap();
-    assert_eq!(town.desk().close_report(), None, "nothing moved since");
-    assert_eq!(town.run(Job::Reconcile).await.seen, 3);
+    town.desk().close_settlement_report().unwrap();
     assert_eq!(
-        town.run(Job::Reconcile).await.seen,
+        town.desk().close_settlement_report(),
+        None,
+        "nothing moved since"
+    );
+    assert_eq!(town.run(BackgroundJob::Reconcile).await.seen, 3);
+    assert_eq!(
+        town.run(BackgroundJob::Reconcile).await.seen,
         0,
         "a report is imported once"
     );
     assert_eq!(output(&town).await, "settlement: all accounted for");
     assert_eq!(town.breaches().await, Vec::<String>::new());
     town.pay("K-9", "ord_9", 500).await;
-    town.desk().close_report().unwrap();
-    assert_eq!(town.run(Job::Reconcile).await.seen, 1, "only what is new");
+    town.desk().close_settlement_report().unwrap();
+    assert_eq!(
+        town.run(BackgroundJob::Reconcile).await.seen,
+        1,
+        "only what is new"
+    );
     assert_eq!(town.count("SELECT count(*) FROM settlement_lines").await, 4);
 }
 
 #[tokio::test]
 async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
-    let town = Town::open_with("differences", ProviderFeatures::without_keys(), by_hand()).await;
+    let town = Town::open_with(
+        "differences",
+        ProviderFeatures::without_idempotency_keys(),
+        by_hand(),
+    )
+    .await;
     let twice = town.pay("K-1", "ord_twice", 500).await;
     // The same request reaches the provider once more, from wherever: it reads no keys and charges.
     let body = serde_json::json!({"order_id": "ord_twice", "reference": twice.body["payment_id"], "amount": 500, "currency": "EUR"});
@@ -66,11 +79,11 @@ async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
         .await
         .unwrap();
     town.desk().create_orphan_charge("ord_orphan", 300, "EUR");
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_open",
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         },
     );
     assert_eq!(
@@ -78,15 +91,15 @@ async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
         503,
         "open: no difference yet"
     );
-    town.desk().close_report().unwrap();
-    town.run(Job::Reconcile).await;
+    town.desk().close_settlement_report().unwrap();
+    town.run(BackgroundJob::Reconcile).await;
     assert_eq!(
         output(&town).await,
         "settlement: 1 amount, 1 duplicate, 1 orphan"
     );
     assert!(
         town.desk()
-            .charges("ord_orphan")
+            .list_order_charges("ord_orphan")
             .iter()
             .all(|charge| charge.refunded == 0)
     );

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use demo::provider::{LabProvider, ProviderControl};
-use demo::service::{Recoverer, Service, ServiceOptions, StallPoint};
+use demo::provider::{DemoPaymentProvider, ProviderControl};
+use demo::service::{DemoPaymentService, InjectedHangPoint, RecoveryWorkerMode, ServiceOptions};
 use serde_json::{Value, json};
 use sqlx::{ConnectOptions, Row};
 
@@ -11,8 +11,8 @@ use crate::support::cluster::{WatchedDatabase, fresh_database};
 
 /// The service, its provider and its database; short leases, so that they expire while a test waits.
 pub struct Shop {
-    pub service: Service,
-    pub provider: LabProvider,
+    pub service: DemoPaymentService,
+    pub provider: DemoPaymentProvider,
     pub database: WatchedDatabase,
     pub client: reqwest::Client,
 }
@@ -27,13 +27,14 @@ pub struct ClientResponse {
 impl Shop {
     pub async fn open(name: &str, options: ServiceOptions) -> Self {
         let database = fresh_database(name).await;
-        Service::create_schema(&database.admin_options(), options.conduct)
+        DemoPaymentService::create_schema(&database.admin_options(), options.conduct)
             .await
             .unwrap();
-        let provider = LabProvider::start(7).await.unwrap();
-        let service = Service::start(&database.admin_options(), &provider.url(), &options)
-            .await
-            .unwrap();
+        let provider = DemoPaymentProvider::start(7).await.unwrap();
+        let service =
+            DemoPaymentService::start(&database.admin_options(), &provider.url(), &options)
+                .await
+                .unwrap();
         let client = reqwest::Client::builder()
             .no_proxy()
             .pool_max_idle_per_host(0)
@@ -48,7 +49,7 @@ impl Shop {
     }
 
     pub fn desk(&self) -> ProviderControl {
-        self.provider.desk()
+        self.provider.test_control_handle()
     }
 
     pub async fn pay(
@@ -120,15 +121,15 @@ impl Shop {
 
     /// Sends a payment to pod 1, which is killed when the provider has charged and nothing is saved.
     pub async fn dies_after_the_charge(&mut self, key: &str, order: &str, amount: i64) {
-        let stalls = self.service.stalls();
-        stalls.hang(order, StallPoint::BeforeSaving);
+        let stalls = self.service.hang_injection_handle();
+        stalls.set_hang_point(order, InjectedHangPoint::BeforeSaving);
         let asking = self.pay(1, key, order, amount);
         tokio::select! {
             reported = asking => panic!("answered: {:?}", reported.map(|reported| reported.code)),
-            hangs = stalls.wait(order, Duration::from_mins(1)) => assert!(hangs, "the pod hangs"),
+            hangs = stalls.wait_until_request_hangs(order, Duration::from_mins(1)) => assert!(hangs, "the pod hangs"),
         }
         self.service.kill_pod(1);
-        stalls.release(order);
+        stalls.remove_hang_point(order);
     }
 
     /// An hour without any work on the records that are there: leases are over, retentions too.
@@ -168,7 +169,7 @@ pub fn by_hand() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_secs(4),
         provider_timeout: Duration::from_millis(500),
-        recoverer: Recoverer::Off {
+        recoverer: RecoveryWorkerMode::Off {
             why: "tests recover by hand",
         },
         ..ServiceOptions::default()

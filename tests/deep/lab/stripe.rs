@@ -1,7 +1,7 @@
 //! Two payments that got stuck at a provider in Stripe's shape, from the first look-up to their end. The service sends
 //! its charges to one address, the consoles ask at another.
 
-use demo::service::{PROVIDER, Recoverer, Service, ServiceOptions};
+use demo::service::{DEMO_PROVIDER_NAME, DemoPaymentService, RecoveryWorkerMode, ServiceOptions};
 use guard::action::{Change, Request};
 use guard::log::Outcome;
 use payments::ids::ProviderRef;
@@ -27,7 +27,7 @@ struct Shop {
 
 impl Shop {
     async fn open(scene: &mut Scene, stripe: &Stripe) -> Self {
-        let login = Service::recoverer_login(&mut scene.database)
+        let login = DemoPaymentService::create_recovery_worker_login(&mut scene.database)
             .await
             .unwrap()
             .application_name("shop");
@@ -144,7 +144,7 @@ impl Yours for Shop {
 /// pod's own call got lost before anybody took it.
 async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
     let down = ServiceOptions {
-        recoverer: Recoverer::Down {
+        recoverer: RecoveryWorkerMode::Down {
             why: "the shop's is in its place",
         },
         ..brisk_service()
@@ -160,7 +160,10 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
     }
     stripe.set_objects(others);
     let shop = Shop::open(&mut scene, &stripe).await;
-    let two = Box::pin(Two::asking(&mut scene, |_| stripe.adapter(PROVIDER))).await;
+    let two = Box::pin(Two::asking(&mut scene, |_| {
+        stripe.adapter(DEMO_PROVIDER_NAME)
+    }))
+    .await;
     let stuck = scene.stuck_as(std::iter::once((
         format!("{name}-ABCD"),
         format!("ord_{name}"),

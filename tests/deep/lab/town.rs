@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use demo::carrier::Carrier;
-use demo::provider::{LabProvider, ProviderControl, ProviderFeatures};
+use demo::carrier::ShippingCarrier;
+use demo::provider::{DemoPaymentProvider, ProviderControl, ProviderFeatures};
 use demo::service::{
-    Job, JobReport, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint, Stalls,
+    BackgroundJob, DemoPaymentService, HangInjector, InjectedHangPoint, JobRunSummary,
+    RecoveryWorkerMode, ServiceFlawSet, ServiceOptions,
 };
 use mapping::named_query::NamedQuery;
-use mapping::profile::{Installed, Profile};
+use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use serde_json::{Value, json};
 use sqlx::AssertSqlSafe;
 use sqlx::postgres::{PgPool, PgPoolOptions};
@@ -19,12 +20,12 @@ use crate::support::cluster::{WatchedDatabase, fresh_database};
 pub const LIMIT: Duration = Duration::from_mins(2);
 
 pub struct Town {
-    pub service: Service,
-    pub provider: LabProvider,
-    pub carrier: Carrier,
+    pub service: DemoPaymentService,
+    pub provider: DemoPaymentProvider,
+    pub carrier: ShippingCarrier,
     pub pool: PgPool,
     pub client: reqwest::Client,
-    pub stalls: Stalls,
+    pub stalls: HangInjector,
     _database: WatchedDatabase,
 }
 
@@ -41,7 +42,7 @@ pub fn by_hand() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_secs(4),
         provider_timeout: Duration::from_millis(1500),
-        recoverer: Recoverer::Off {
+        recoverer: RecoveryWorkerMode::Off {
             why: "tests recover by hand",
         },
         jobs: Vec::new(),
@@ -58,16 +59,18 @@ impl Town {
     pub async fn open_with(name: &str, habits: ProviderFeatures, options: ServiceOptions) -> Self {
         let database = fresh_database(name).await;
         let owner = database.admin_options();
-        Service::create_schema(&owner, ServiceBehaviour::CORRECT)
+        DemoPaymentService::create_schema(&owner, ServiceFlawSet::CORRECT)
             .await
             .unwrap();
-        let provider = LabProvider::start_as(habits, 7).await.unwrap();
-        let carrier = Carrier::start().await.unwrap();
+        let provider = DemoPaymentProvider::start_with_features(habits, 7)
+            .await
+            .unwrap();
+        let carrier = ShippingCarrier::start().await.unwrap();
         let options = ServiceOptions {
             carrier: Some(carrier.url()),
             ..options
         };
-        let service = Service::start(&owner, &provider.url(), &options)
+        let service = DemoPaymentService::start(&owner, &provider.url(), &options)
             .await
             .unwrap();
         let pool = PgPoolOptions::new()
@@ -84,7 +87,7 @@ impl Town {
             .execute(&pool)
             .await
             .unwrap();
-        let stalls = service.stalls();
+        let stalls = service.hang_injection_handle();
         Self {
             service,
             provider,
@@ -97,28 +100,31 @@ impl Town {
     }
 
     pub fn desk(&self) -> ProviderControl {
-        self.provider.desk()
+        self.provider.test_control_handle()
     }
 
     /// From now on the provider's webhooks reach the service.
     pub fn subscribe(&self) {
-        self.desk().subscribe(self.service.webhook_urls());
+        self.desk().set_webhook_urls(self.service.webhook_urls());
     }
 
     /// One pass of a job.
-    pub async fn run(&self, job: Job) -> JobReport {
-        self.service.jobs().run(job).await.unwrap()
+    pub async fn run(&self, job: BackgroundJob) -> JobRunSummary {
+        self.service.background_jobs().run_once(job).await.unwrap()
     }
 
     /// One pass of a job that dies at `point`, while it works on `order`.
-    pub async fn run_and_kill(&self, job: Job, order: &str, point: StallPoint) {
-        self.stalls.hang(order, point);
-        let jobs = self.service.jobs();
-        let pass = tokio::spawn(async move { jobs.run(job).await });
-        assert!(self.stalls.wait(order, LIMIT).await, "{point:?} is reached");
+    pub async fn run_and_kill(&self, job: BackgroundJob, order: &str, point: InjectedHangPoint) {
+        self.stalls.set_hang_point(order, point);
+        let jobs = self.service.background_jobs();
+        let pass = tokio::spawn(async move { jobs.run_once(job).await });
+        assert!(
+            self.stalls.wait_until_request_hangs(order, LIMIT).await,
+            "{point:?} is reached"
+        );
         pass.abort();
         assert!(pass.await.unwrap_err().is_cancelled());
-        self.stalls.release(order);
+        self.stalls.remove_hang_point(order);
     }
 
     pub async fn send(
@@ -205,8 +211,15 @@ impl Town {
 
     /// How many webhooks wait, as the console counts them.
     pub async fn waiting_webhooks(&self) -> i64 {
-        let reference = Profile::of(&mapping::built_in::schema(), Installed::No);
-        let pulse = reference.query(NamedQuery::Pulse).unwrap().sql().to_owned();
+        let reference = QueryProfile::for_schema(
+            &mapping::built_in::reference_schema(),
+            SchemaInstallLevel::No,
+        );
+        let pulse = reference
+            .query_statement(NamedQuery::Pulse)
+            .unwrap()
+            .sql()
+            .to_owned();
         let rows = sqlx::query(AssertSqlSafe(pulse))
             .bind(0_i64)
             .bind(30_i64)
@@ -229,7 +242,12 @@ impl Town {
             "saga_limit_s": 3_600, "grace_s": 0,
         });
         let mut found = Vec::new();
-        for file in Profile::of(&mapping::built_in::schema(), Installed::No).rules {
+        for file in QueryProfile::for_schema(
+            &mapping::built_in::reference_schema(),
+            SchemaInstallLevel::No,
+        )
+        .rules
+        {
             let (id, rule) = (file.rule.id, file.checked.sql());
             let mut query = sqlx::query(AssertSqlSafe(rule))
                 .bind(chrono::DateTime::UNIX_EPOCH)

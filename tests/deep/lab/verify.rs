@@ -2,15 +2,19 @@
 
 use std::net::TcpListener;
 
-use demo::service::ServiceBehaviour;
-use demo::verify::{ALL, Ended, Row, Side, TestServer, Which};
+use demo::service::ServiceFlawSet;
+use demo::verify::{
+    ALL_SCENARIOS, ComparisonDatabases, ComparisonScenario, NaiveOrCorrectService,
+    ScenarioExpectation, ScenarioResult,
+};
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
 use crate::support::command::Place;
 
-fn row(name: &str) -> &'static Row {
-    ALL.iter()
+fn row(name: &str) -> &'static ComparisonScenario {
+    ALL_SCENARIOS
+        .iter()
         .copied()
         .find(|row| row.name.starts_with(name))
         .unwrap_or_else(|| panic!("there is no row {name}"))
@@ -18,38 +22,45 @@ fn row(name: &str) -> &'static Row {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_cell_of_the_table_is_as_the_seeds_measured_it() {
-    let bench = TestServer::open(shared().await).await.unwrap();
+    let bench = ComparisonDatabases::create_databases(shared().await)
+        .await
+        .unwrap();
     let mut seen = Vec::new();
-    for row in ALL {
-        for which in [Which::Naive, Which::Correct] {
-            match bench.run(row, which).await {
-                Ended::NotInTable => {}
-                Ended::AsExpected(facts) => seen.push((row.name, which, facts)),
-                other @ (Ended::Differs(_) | Ended::NotRun(_)) => {
+    for row in ALL_SCENARIOS {
+        for which in [NaiveOrCorrectService::Naive, NaiveOrCorrectService::Correct] {
+            match bench.run_scenario(row, which).await {
+                ScenarioResult::NotInTable => {}
+                ScenarioResult::AsExpected(facts) => seen.push((row.name, which, facts)),
+                other @ (ScenarioResult::Differs(_) | ScenarioResult::NotRun(_)) => {
                     panic!("{} {which:?}: {other:?}", row.name)
                 }
             }
         }
     }
     assert_eq!(seen.len(), 11, "{seen:#?}");
-    bench.close().await.unwrap();
+    bench.remove_databases().await.unwrap();
 }
 
 /// A table that is always "as expected" measures nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_of_another_conduct_is_found_out() {
-    let bench = TestServer::open(shared().await).await.unwrap();
+    let bench = ComparisonDatabases::create_databases(shared().await)
+        .await
+        .unwrap();
     for (name, conduct) in [
-        ("20 concurrent", ServiceBehaviour::NAIVE),
-        ("same key", ServiceBehaviour::NAIVE),
-        ("provider slower", ServiceBehaviour::NAIVE),
-        ("stuck record", ServiceBehaviour::NAIVE_WITH_CRON),
-        ("two pods", ServiceBehaviour::NAIVE),
-        ("pod killed", ServiceBehaviour::NAIVE),
+        ("20 concurrent", ServiceFlawSet::NAIVE_IDEMPOTENCY),
+        ("same key", ServiceFlawSet::NAIVE_IDEMPOTENCY),
+        ("provider slower", ServiceFlawSet::NAIVE_IDEMPOTENCY),
+        ("stuck record", ServiceFlawSet::NAIVE_WITH_KEY_DELETING_CRON),
+        ("two pods", ServiceFlawSet::NAIVE_IDEMPOTENCY),
+        ("pod killed", ServiceFlawSet::NAIVE_IDEMPOTENCY),
     ] {
-        let seen = bench.see(row(name), conduct).await.unwrap();
+        let seen = bench
+            .run_scenario_without_assertions(row(name), conduct)
+            .await
+            .unwrap();
         let expected = row(name)
-            .side(Which::Correct)
+            .expected_results_for_service(NaiveOrCorrectService::Correct)
             .expect("has a correct column")
             .expected;
         assert!(!seen.0.iter().eq(expected), "{name}: {seen:?}");
@@ -62,39 +73,49 @@ async fn a_service_of_another_conduct_is_found_out() {
         "stuck record",
     ] {
         let seen = bench
-            .see(row(name), ServiceBehaviour::CORRECT)
+            .run_scenario_without_assertions(row(name), ServiceFlawSet::CORRECT)
             .await
             .unwrap();
         let expected = row(name)
-            .side(Which::Naive)
+            .expected_results_for_service(NaiveOrCorrectService::Naive)
             .expect("has a naive column")
             .expected;
         assert!(!seen.0.iter().eq(expected), "{name}: {seen:?}");
     }
-    bench.close().await.unwrap();
+    bench.remove_databases().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cell_that_differs_says_what_was_seen() {
-    let bench = TestServer::open(shared().await).await.unwrap();
+    let bench = ComparisonDatabases::create_databases(shared().await)
+        .await
+        .unwrap();
     let measured = row("same key");
-    let hoped = Row {
+    let hoped = ComparisonScenario {
         name: measured.name,
         what: measured.what,
         provider_timeout: measured.provider_timeout,
-        naive: Some(Side {
-            conduct: ServiceBehaviour::NAIVE,
+        naive: Some(ScenarioExpectation {
+            conduct: ServiceFlawSet::NAIVE_IDEMPOTENCY,
             expected: &["200, then 422", "1 charge"],
         }),
         correct: None,
         script: measured.script,
     };
-    let Ended::Differs(seen) = bench.run(&hoped, Which::Naive).await else {
+    let ScenarioResult::Differs(seen) = bench
+        .run_scenario(&hoped, NaiveOrCorrectService::Naive)
+        .await
+    else {
         panic!("it is not so")
     };
     assert_eq!(seen.0, ["200, then 200 with amount 100", "1 charge"]);
-    assert_eq!(bench.run(&hoped, Which::Correct).await, Ended::NotInTable);
-    bench.close().await.unwrap();
+    assert_eq!(
+        bench
+            .run_scenario(&hoped, NaiveOrCorrectService::Correct)
+            .await,
+        ScenarioResult::NotInTable
+    );
+    bench.remove_databases().await.unwrap();
 }
 
 /// A place from which a server can be started.
@@ -128,7 +149,7 @@ fn the_command_prints_both_columns_and_leaves_the_consoles_database_alone() {
         "what runs is said first"
     );
     assert_eq!(lines.last(), Some(&"11 runs, all as expected."));
-    for row in ALL {
+    for row in ALL_SCENARIOS {
         assert_eq!(
             lines.iter().filter(|line| **line == row.name).count(),
             1,

@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
-use demo::provider::{Answer, ChargeScript, ChargeStatus, Notice, Sequence};
-use demo::service::Job;
-use demo::service::StallPoint;
+use demo::provider::{
+    ChargeResponseDelivery, ChargeStatus, MockChargeBehaviour, WebhookDeliveryMode,
+    WebhookSendOrder,
+};
+use demo::service::BackgroundJob;
+use demo::service::InjectedHangPoint;
 use serde_json::json;
 
 use super::town::{LIMIT, Town};
@@ -22,7 +25,7 @@ async fn delivered(town: &Town, order: &str, wanted: usize) {
     let look = async {
         while town
             .desk()
-            .deliveries()
+            .webhook_deliveries()
             .iter()
             .filter(|delivery| delivery.order == order)
             .count()
@@ -34,17 +37,17 @@ async fn delivered(town: &Town, order: &str, wanted: usize) {
     assert!(
         tokio::time::timeout(LIMIT, look).await.is_ok(),
         "{:?}",
-        town.desk().deliveries()
+        town.desk().webhook_deliveries()
     );
 }
 
 /// A payment whose answer was lost, so that only the provider's word can end it.
-async fn lost(town: &Town, order: &str, fate: ChargeScript) {
-    town.desk().script_charge(
+async fn lost(town: &Town, order: &str, fate: MockChargeBehaviour) {
+    town.desk().set_mock_charge_behaviour(
         order,
-        ChargeScript {
-            answer: Answer::Lost,
-            notice: Some(Notice::Kept),
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            notice: Some(WebhookDeliveryMode::Kept),
             ..fate
         },
     );
@@ -56,11 +59,24 @@ async fn lost(town: &Town, order: &str, fate: ChargeScript) {
 async fn a_webhook_ends_what_nobody_could_tell() {
     let town = Town::open("webhook ends").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript::default()).await;
-    lost(&town, "ord_2", ChargeScript::declined("card_declined")).await;
+    lost(&town, "ord_1", MockChargeBehaviour::default()).await;
+    lost(
+        &town,
+        "ord_2",
+        MockChargeBehaviour::declined("card_declined"),
+    )
+    .await;
     town.much_later().await;
-    assert_eq!(town.desk().send_kept("ord_1", Sequence::AsHappened), 1);
-    assert_eq!(town.desk().send_kept("ord_2", Sequence::AsHappened), 1);
+    assert_eq!(
+        town.desk()
+            .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened),
+        1
+    );
+    assert_eq!(
+        town.desk()
+            .send_withheld_webhooks("ord_2", WebhookSendOrder::AsHappened),
+        1
+    );
     town.until(
         "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
         2,
@@ -70,7 +86,7 @@ async fn a_webhook_ends_what_nobody_could_tell() {
     assert_eq!(town.state("ord_2").await, done("failed"));
     let replayed = town.pay("ord_1", "ord_1", 500).await;
     assert_eq!((replayed.code, replayed.replayed), (201, true));
-    assert_eq!(town.desk().charges("ord_1").len(), 1);
+    assert_eq!(town.desk().list_order_charges("ord_1").len(), 1);
     assert_eq!(town.breaches().await, Vec::<String>::new());
 }
 
@@ -78,7 +94,7 @@ async fn a_webhook_ends_what_nobody_could_tell() {
 async fn a_webhook_waits_for_whoever_is_at_work() {
     let town = Town::open("webhook waits").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript::default()).await;
+    lost(&town, "ord_1", MockChargeBehaviour::default()).await;
     // The lease is put far away: a pod is at work, or a person holds the record.
     sqlx::query(
         "UPDATE idempotency_keys SET locked_until = clock_timestamp() + interval '1 hour', locked_by = 'operator:kim'",
@@ -86,10 +102,11 @@ async fn a_webhook_waits_for_whoever_is_at_work() {
     .execute(&town.pool)
     .await
     .unwrap();
-    town.desk().send_kept("ord_1", Sequence::AsHappened);
+    town.desk()
+        .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened);
     delivered(&town, "ord_1", 1).await;
     assert_eq!(
-        town.desk().deliveries()[0].answer,
+        town.desk().webhook_deliveries()[0].answer,
         Some(200),
         "kept, not sent back"
     );
@@ -98,25 +115,25 @@ async fn a_webhook_waits_for_whoever_is_at_work() {
         1,
     )
     .await;
-    assert_eq!(town.run(Job::Inbox).await.changed, 0);
+    assert_eq!(town.run(BackgroundJob::Inbox).await.changed, 0);
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
-    assert_eq!(town.run(Job::Inbox).await.changed, 1);
+    assert_eq!(town.run(BackgroundJob::Inbox).await.changed, 1);
     assert_eq!(town.state("ord_1").await, done("succeeded"));
-    assert_eq!(town.run(Job::Inbox).await.seen, 0);
+    assert_eq!(town.run(BackgroundJob::Inbox).await.seen, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_event_that_comes_often_is_applied_once() {
     let town = Town::open("webhook twice").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript::default()).await;
+    lost(&town, "ord_1", MockChargeBehaviour::default()).await;
     town.much_later().await;
     for _ in 0..5 {
-        town.desk().resend("ord_1");
+        town.desk().resend_webhooks("ord_1");
     }
     delivered(&town, "ord_1", 5).await;
-    town.run(Job::Inbox).await;
+    town.run(BackgroundJob::Inbox).await;
     town.until("SELECT count(*) FROM webhook_events", 5).await;
     assert_eq!(
         town.count("SELECT count(DISTINCT event_id) FROM webhook_events")
@@ -144,15 +161,20 @@ async fn out_of_order_only_legal_edges_are_taken() {
     lost(
         &town,
         "ord_1",
-        ChargeScript {
+        MockChargeBehaviour {
             status: ChargeStatus::Pending,
-            ..ChargeScript::default()
+            ..MockChargeBehaviour::default()
         },
     )
     .await;
-    town.desk().decide("ord_1", ChargeStatus::Succeeded);
+    town.desk()
+        .resolve_open_charges("ord_1", ChargeStatus::Succeeded);
     town.much_later().await;
-    assert_eq!(town.desk().send_kept("ord_1", Sequence::Backwards), 2);
+    assert_eq!(
+        town.desk()
+            .send_withheld_webhooks("ord_1", WebhookSendOrder::Backwards),
+        2
+    );
     delivered(&town, "ord_1", 2).await;
     town.until(
         "SELECT count(*) FROM webhook_events WHERE applied_at IS NULL",
@@ -163,10 +185,10 @@ async fn out_of_order_only_legal_edges_are_taken() {
     // A paid order, and the provider says the opposite: nothing changes, and it stays to be seen.
     let payment = town.count("SELECT count(*) FROM payment_transitions").await;
     let body = json!({"id": "evt_opposite", "type": "charge.failed", "data": {"object": {
-        "id": town.desk().charges("ord_1")[0].id, "reference": null, "status": "failed", "amount": 500, "currency": "EUR",
+        "id": town.desk().list_order_charges("ord_1")[0].id, "reference": null, "status": "failed", "amount": 500, "currency": "EUR",
         "failure_code": "stolen_card"}}});
     assert_eq!(forge(&town, &body, Forgery::None).await, 200);
-    town.run(Job::Inbox).await;
+    town.run(BackgroundJob::Inbox).await;
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(
         town.count("SELECT count(*) FROM payment_transitions").await,
@@ -198,24 +220,24 @@ async fn an_event_of_an_unknown_payment_is_kept_until_there_is_one() {
         200
     );
     assert_eq!(
-        town.run(Job::Inbox).await,
-        demo::service::JobReport {
+        town.run(BackgroundJob::Inbox).await,
+        demo::service::JobRunSummary {
             seen: 2,
             changed: 0
         }
     );
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_1",
-        ChargeScript {
-            answer: Answer::NeverArrived,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::NeverArrived,
+            ..MockChargeBehaviour::default()
         },
     );
     assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
     town.much_later().await;
     assert_eq!(
-        town.run(Job::Inbox).await,
-        demo::service::JobReport {
+        town.run(BackgroundJob::Inbox).await,
+        demo::service::JobRunSummary {
             seen: 2,
             changed: 1
         }
@@ -247,10 +269,10 @@ enum Forgery {
 async fn forge(town: &Town, event: &serde_json::Value, forgery: Forgery) -> u16 {
     let body = event.to_string();
     let signed = match forgery {
-        Forgery::None => Some(demo::provider::signature(0, body.as_bytes())),
+        Forgery::None => Some(demo::provider::webhook_signature(0, body.as_bytes())),
         Forgery::NoSignature => None,
-        Forgery::OtherBody => Some(demo::provider::signature(0, b"{}")),
-        Forgery::Old => Some(demo::provider::signature(86_400, body.as_bytes())),
+        Forgery::OtherBody => Some(demo::provider::webhook_signature(0, b"{}")),
+        Forgery::Old => Some(demo::provider::webhook_signature(86_400, body.as_bytes())),
     };
     let mut request = town.client.post(&town.service.webhook_urls()[0]).body(body);
     if let Some(signature) = signed {
@@ -263,9 +285,9 @@ async fn forge(town: &Town, event: &serde_json::Value, forgery: Forgery) -> u16 
 async fn nobody_else_can_speak_for_the_provider() {
     let town = Town::open("webhook forged").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript::default()).await;
+    lost(&town, "ord_1", MockChargeBehaviour::default()).await;
     town.much_later().await;
-    let charge = town.desk().charges("ord_1")[0].clone();
+    let charge = town.desk().list_order_charges("ord_1")[0].clone();
     let event = json!({"id": "evt_forged", "type": "charge.succeeded", "data": {"object": charge}});
     for forgery in [Forgery::NoSignature, Forgery::OtherBody, Forgery::Old] {
         assert_eq!(forge(&town, &event, forgery).await, 400, "{forgery:?}");
@@ -287,7 +309,11 @@ async fn nobody_else_can_speak_for_the_provider() {
         .await,
         5
     );
-    assert_eq!(town.run(Job::Inbox).await.seen, 0, "noise is not retried");
+    assert_eq!(
+        town.run(BackgroundJob::Inbox).await.seen,
+        0,
+        "noise is not retried"
+    );
     // Noise under the name of a real event that waits does not hide it from the console.
     let early = json!({"id": "evt_real", "type": "charge.succeeded", "data": {"object": {
         "id": "ch_nobody", "reference": "pay_nobody", "status": "succeeded", "amount": 500, "currency": "EUR"}}});
@@ -300,25 +326,25 @@ async fn nobody_else_can_speak_for_the_provider() {
 async fn a_lost_webhook_is_lost_and_a_late_one_is_late() {
     let town = Town::open("webhook lost").await;
     town.subscribe();
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_1",
-        ChargeScript {
-            notice: Some(Notice::Lost),
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            notice: Some(WebhookDeliveryMode::Lost),
+            ..MockChargeBehaviour::default()
         },
     );
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_2",
-        ChargeScript {
-            notice: Some(Notice::Late(Duration::from_millis(300))),
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            notice: Some(WebhookDeliveryMode::Late(Duration::from_millis(300))),
+            ..MockChargeBehaviour::default()
         },
     );
-    town.desk().script_charge(
+    town.desk().set_mock_charge_behaviour(
         "ord_3",
-        ChargeScript {
-            notice: Some(Notice::Twice),
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            notice: Some(WebhookDeliveryMode::Twice),
+            ..MockChargeBehaviour::default()
         },
     );
     for order in ["ord_1", "ord_2", "ord_3"] {
@@ -328,13 +354,13 @@ async fn a_lost_webhook_is_lost_and_a_late_one_is_late() {
     delivered(&town, "ord_3", 2).await;
     assert!(
         town.desk()
-            .deliveries()
+            .webhook_deliveries()
             .iter()
             .all(|delivery| delivery.order != "ord_1")
     );
-    assert_eq!(town.desk().resend("ord_1"), 1);
+    assert_eq!(town.desk().resend_webhooks("ord_1"), 1);
     delivered(&town, "ord_1", 1).await;
-    town.run(Job::Inbox).await;
+    town.run(BackgroundJob::Inbox).await;
     assert_eq!(
         town.count(
             "SELECT count(DISTINCT event_id) FROM webhook_events WHERE applied_at IS NOT NULL"
@@ -348,16 +374,17 @@ async fn a_lost_webhook_is_lost_and_a_late_one_is_late() {
 async fn a_pod_that_is_down_gets_it_from_the_next_one() {
     let mut town = Town::open("webhook pods").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript::default()).await;
+    lost(&town, "ord_1", MockChargeBehaviour::default()).await;
     town.much_later().await;
     town.service.kill_pod(0);
-    town.desk().send_kept("ord_1", Sequence::AsHappened);
+    town.desk()
+        .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened);
     town.until(
         "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
         1,
     )
     .await;
-    let tries = town.desk().deliveries();
+    let tries = town.desk().webhook_deliveries();
     assert_eq!(
         (tries[0].answer, tries.last().unwrap().answer),
         (None, Some(200))
@@ -368,13 +395,15 @@ async fn a_pod_that_is_down_gets_it_from_the_next_one() {
 async fn a_pod_that_dies_while_it_applies_leaves_it_to_the_next() {
     let mut town = Town::open("webhook dies").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript::default()).await;
+    lost(&town, "ord_1", MockChargeBehaviour::default()).await;
     town.much_later().await;
-    town.stalls.hang("ord_1", StallPoint::BeforeFinish);
-    town.desk().send_kept("ord_1", Sequence::AsHappened);
-    assert!(town.stalls.wait("ord_1", LIMIT).await);
+    town.stalls
+        .set_hang_point("ord_1", InjectedHangPoint::BeforeFinish);
+    town.desk()
+        .send_withheld_webhooks("ord_1", WebhookSendOrder::AsHappened);
+    assert!(town.stalls.wait_until_request_hangs("ord_1", LIMIT).await);
     town.service.kill_pod(0);
-    town.stalls.release("ord_1");
+    town.stalls.remove_hang_point("ord_1");
     delivered(&town, "ord_1", 2).await;
     assert_eq!(
         town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL")
@@ -383,9 +412,9 @@ async fn a_pod_that_dies_while_it_applies_leaves_it_to_the_next() {
     );
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
-    assert_eq!(town.run(Job::Inbox).await.changed, 1);
+    assert_eq!(town.run(BackgroundJob::Inbox).await.changed, 1);
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(town.count("SELECT count(*) FROM outbox").await, 1);
-    assert_eq!(town.desk().charges("ord_1").len(), 1);
+    assert_eq!(town.desk().list_order_charges("ord_1").len(), 1);
     assert_eq!(town.breaches().await, Vec::<String>::new());
 }

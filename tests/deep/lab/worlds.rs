@@ -1,27 +1,32 @@
 //! A whole demo has restricted logins, runs all its systems, and leaves nothing behind.
 
-use demo::system::System;
-use demo::world::{World, WorldOptions};
+use demo::system::OptionalDemoFeature;
+use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use sqlx::{ConnectOptions, Connection, PgConnection, Row};
 
 use crate::support::cluster::{options, shared};
 
-async fn admin(world: &World) -> PgConnection {
-    world.admin_options().connect().await.unwrap()
+async fn admin(world: &DemoEnvironment) -> PgConnection {
+    world.admin_connect_options().connect().await.unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_consoles_login_may_read_and_not_write() {
-    let world = World::start_in(shared().await, WorldOptions::quiet(None))
-        .await
-        .unwrap();
-    world.story().await.unwrap();
+    let world = DemoEnvironment::start_on_cluster(
+        shared().await,
+        DemoEnvironmentOptions::without_traffic(None),
+    )
+    .await
+    .unwrap();
+    world.wait_until_incident_set_up().await.unwrap();
     // Under another name: what the console sends is watched, and these statements must not look like its.
     assert_eq!(
-        world.console_options().get_application_name(),
+        world.operator_connect_options().get_application_name(),
         Some("unstuck")
     );
-    let other_name = world.console_options().application_name("not-the-console");
+    let other_name = world
+        .operator_connect_options()
+        .application_name("not-the-console");
     let mut console = other_name.connect().await.unwrap();
     let row = sqlx::query(
         "SELECT session_user::text AS who, pg_has_role(session_user, 'unstuck_operator', 'member') AS operator,
@@ -46,7 +51,7 @@ async fn the_consoles_login_may_read_and_not_write() {
         );
     }
     let mut by_url = world
-        .console_url()
+        .operator_database_url()
         .parse::<sqlx::postgres::PgConnectOptions>()
         .unwrap()
         .connect()
@@ -61,15 +66,18 @@ async fn the_consoles_login_may_read_and_not_write() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_has_a_second_person_who_may_decide_and_not_act() {
-    let world = World::start_in(shared().await, WorldOptions::quiet(None))
-        .await
-        .unwrap();
+    let world = DemoEnvironment::start_on_cluster(
+        shared().await,
+        DemoEnvironmentOptions::without_traffic(None),
+    )
+    .await
+    .unwrap();
     assert_eq!(
-        world.approver_options().get_application_name(),
+        world.approver_connect_options().get_application_name(),
         Some("unstuck")
     );
     let mut approver = world
-        .approver_url()
+        .approver_database_url()
         .parse::<sqlx::postgres::PgConnectOptions>()
         .unwrap()
         .connect()
@@ -94,15 +102,15 @@ async fn a_world_has_a_second_person_who_may_decide_and_not_act() {
 
 #[test]
 fn the_consoles_adapter_promises_what_the_services_recoverer_goes_by() {
-    let adapter = provider::built_in("lab").unwrap();
-    assert_eq!(adapter.terms, demo::policy::terms());
+    let adapter = provider::built_in_adapter("lab").unwrap();
+    assert_eq!(adapter.terms, demo::policy::demo_provider_guarantees());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_with_traffic_works_and_leaves_nothing_behind() {
-    let world = World::start(WorldOptions {
+    let world = DemoEnvironment::start(DemoEnvironmentOptions {
         cluster: options(),
-        ..WorldOptions::default()
+        ..DemoEnvironmentOptions::default()
     })
     .await
     .unwrap();
@@ -142,11 +150,13 @@ async fn a_world_with_traffic_works_and_leaves_nothing_behind() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_with_every_system_runs_and_breaks_no_rule() {
-    let asked = WorldOptions {
-        systems: System::ALL.to_vec(),
-        ..WorldOptions::default()
+    let asked = DemoEnvironmentOptions {
+        systems: OptionalDemoFeature::ALL.to_vec(),
+        ..DemoEnvironmentOptions::default()
     };
-    let world = World::start_in(shared().await, asked).await.unwrap();
+    let world = DemoEnvironment::start_on_cluster(shared().await, asked)
+        .await
+        .unwrap();
     let mut connection = admin(&world).await;
     // Each of them has done its work at least once.
     let signs = [
@@ -178,6 +188,6 @@ async fn a_world_with_every_system_runs_and_breaks_no_rule() {
         .await
         .unwrap();
     assert_eq!(differ, 0, "an ordinary day");
-    assert!(world.carrier().is_some());
+    assert!(world.carrier_control().is_some());
     world.shutdown().await.unwrap();
 }

@@ -14,7 +14,7 @@ use super::shop::Shop;
 use crate::support::command::Ran;
 use crate::support::keys::Key;
 use crate::support::pty::{Ended, Pty};
-use console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
+use console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
 
 const FAST_PROVIDER: &str = "[providers.acquirer]\nrequests_per_second = 1000";
 
@@ -214,10 +214,10 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
 }
 
 fn type_phrase(console: &mut Pty) {
-    read_step(console, MORE_TO_TYPE);
+    read_step(console, PHRASE_INCOMPLETE_HINT);
     let phrase = console.wait_for(r"(?:approve )?(?:staging|production) [^\n│|]*EUR [0-9,.]+");
     console.type_text(&phrase);
-    read_step(console, PHRASE_MATCHES);
+    read_step(console, PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 }
 

@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
-use ::console::texts::{MORE_TO_TYPE, PHRASE_MATCHES, WILL_NOT_HAPPEN};
+use ::console::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT, WILL_NOT_HAPPEN_HEADING};
 use serde_json::json;
 use tokio::task::block_in_place;
 
@@ -39,17 +39,17 @@ fn resume_in_console(operator: &Operator) {
     console.press(Key::Char('a'));
     read_step(&mut console, "r +Resume +mark as paid");
     console.press(Key::Char('r'));
-    read_step(&mut console, WILL_NOT_HAPPEN);
+    read_step(&mut console, WILL_NOT_HAPPEN_HEADING);
     console.press(Key::Enter);
     read_step(&mut console, "Ticket or incident");
     console.type_text("the worker died after the charge");
     console.press(Key::Tab);
     console.type_text("INC-1");
     console.press(Key::Enter);
-    read_step(&mut console, MORE_TO_TYPE);
+    read_step(&mut console, PHRASE_INCOMPLETE_HINT);
     let phrase = console.wait_for(r"staging acme \w+ EUR 42\.50");
     console.type_text(&phrase);
-    read_step(&mut console, PHRASE_MATCHES);
+    read_step(&mut console, PHRASE_MATCHES_HINT);
     console.press(Key::Enter);
 
     read_step(&mut console, "ok DONE +Resume");

@@ -31,7 +31,7 @@ pub async fn work(job: &Job, database: &mut PgConnection) -> Result<Response, Di
         worker.write(release, Some("status = 'unknown'")).await;
         return Ok(Response::error(503, "provider_timeout"));
     };
-    let reference = format!("provider_ref = {}", demo::sql::literal(&charge.id));
+    let reference = format!("provider_ref = {}", demo::sql::quote_literal(&charge.id));
     let (status, code, body) = match charge.status {
         ChargeStatus::Succeeded => {
             worker
@@ -47,7 +47,7 @@ pub async fn work(job: &Job, database: &mut PgConnection) -> Result<Response, Di
             ("failed", 402, json!({ "error": charge.failure_code }))
         }
     };
-    let body = demo::sql::literal(&body.to_string());
+    let body = demo::sql::quote_literal(&body.to_string());
     let record = format!(
         "status = 'done', recovery_point = 'done', {reference}, response_code = {code}, response_body = {body}"
     );

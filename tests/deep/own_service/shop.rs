@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use demo::cluster::LabDatabase;
+use demo::cluster::TemporaryDatabase;
 use regex::Regex;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, PgConnection};
@@ -51,7 +51,9 @@ impl Shop {
     pub async fn with_configuration(schema: Schema, configuration: &str) -> Self {
         let database = fresh_database("a team's own service").await;
         let mut admin = database.admin_options().connect().await.unwrap();
-        demo::sql::run(&mut admin, &schema.tables()).await.unwrap();
+        demo::sql::execute_script(&mut admin, &schema.tables())
+            .await
+            .unwrap();
         let logs = tempfile::tempdir().unwrap();
         let access_log = logs.path().join("access.log");
         let provider = Provider::start().await;
@@ -109,7 +111,9 @@ impl Shop {
         let mut connection = login.connect().await.unwrap();
         for table in [self.schema.record_table(), "payments"] {
             let update = format!("UPDATE {table} SET status = 'x'");
-            let error = demo::sql::run(&mut connection, &update).await.unwrap_err();
+            let error = demo::sql::execute_script(&mut connection, &update)
+                .await
+                .unwrap_err();
             assert!(error.to_string().contains("permission denied"), "{error}");
         }
         connection.close().await.unwrap();
@@ -250,7 +254,9 @@ impl Shop {
     }
 
     pub async fn run(&mut self, script: &str) {
-        demo::sql::run(&mut self.admin, script).await.unwrap();
+        demo::sql::execute_script(&mut self.admin, script)
+            .await
+            .unwrap();
     }
 
     pub async fn text(&mut self, query: &str) -> String {
@@ -260,7 +266,7 @@ impl Shop {
 }
 
 /// Runs `unstuck install --apply`, and returns the ending of the roles' names.
-async fn install(database: &LabDatabase, configuration: &str) -> String {
+async fn install(database: &TemporaryDatabase, configuration: &str) -> String {
     let url = database.admin_options().to_url_lossy();
     let place = Place::new()
         .file("unstuck.toml", configuration)

@@ -87,13 +87,15 @@ async fn nothing_is_stored_when_the_lease_is_taken_between_intent_and_action() {
         // Without `[finish]` the action locks none of the service's rows. It does read the decisions before its checks.
         let (last_look, applying) = shop.apply_until_last_look(&operator, &plan).await;
         let mut blocker = shop.connect_as_admin().await;
-        demo::sql::run(&mut blocker, "BEGIN; LOCK TABLE unstuck.decision")
+        demo::sql::execute_script(&mut blocker, "BEGIN; LOCK TABLE unstuck.decision")
             .await
             .unwrap();
         last_look.send(()).unwrap();
         shop.wait_for_blocked_action("adopt").await;
         let retry = shop.pay_until(Stop::BeforeCharge).await;
-        demo::sql::run(&mut blocker, "COMMIT").await.unwrap();
+        demo::sql::execute_script(&mut blocker, "COMMIT")
+            .await
+            .unwrap();
 
         applying.await.unwrap().assert_result("skipped", 1);
         assert_eq!(shop.logged("adopt").await, "intent, outcome conflict");

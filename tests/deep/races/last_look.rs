@@ -1,6 +1,6 @@
 //! The provider changes its word between the look-up and the phrase, which no lock of the database can see.
 
-use demo::provider::{ChargeScript, Reach, ResponseMode};
+use demo::provider::{DefaultProviderBehaviour, EndpointAvailability, MockChargeBehaviour};
 use guard::action::Request;
 
 use super::requested_retry::opened;
@@ -19,19 +19,21 @@ async fn what_the_provider_no_longer_says_is_not_written() {
     {
         scene
             .desk()
-            .script_charge(&stuck.order, ChargeScript::default());
+            .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
         let armed = kim.ready(stuck).await;
         match received {
             "REVERSED" => drop(
                 scene
                     .desk()
-                    .refund(&scene.desk().charges(&stuck.order)[0].id),
+                    .refund(&scene.desk().list_order_charges(&stuck.order)[0].id),
             ),
             "SEVERAL CHARGES" => scene.charge_with("another key", stuck).await,
-            _ => scene.desk().set_response_mode(ResponseMode {
-                reading: Reach::Unavailable,
-                ..ResponseMode::default()
-            }),
+            _ => scene
+                .desk()
+                .set_default_behaviour(DefaultProviderBehaviour {
+                    reading: EndpointAvailability::Unavailable,
+                    ..DefaultProviderBehaviour::default()
+                }),
         }
         let outcome = kim.act(armed).await.outcome;
         assert!(is_no(&outcome), "{received}: {outcome:?}");
@@ -40,7 +42,7 @@ async fn what_the_provider_no_longer_says_is_not_written() {
         assert_eq!(
             kim.read(stuck)
                 .await
-                .newest_evidence()
+                .newest_provider_look_up()
                 .unwrap()
                 .outcome
                 .as_str(),
@@ -48,7 +50,9 @@ async fn what_the_provider_no_longer_says_is_not_written() {
         );
         kim.plan(Request::Resume, stuck).await.unwrap_err();
     }
-    scene.desk().set_response_mode(ResponseMode::default());
+    scene
+        .desk()
+        .set_default_behaviour(DefaultProviderBehaviour::default());
     assert!(is_done(&kim.resume(&records[2]).await));
     paid_once(&scene, &records[2]).await;
     every_intent_ended(&scene).await;

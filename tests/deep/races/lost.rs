@@ -18,7 +18,7 @@ async fn behind_a_wire(purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
 
 async fn waiting_for(act_within: Duration, purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
     // Somebody's server has no loopback port of ours.
-    let (port, _) = shared().await.loopback()?;
+    let (port, _) = shared().await.tcp_port_and_password()?;
     let mut scene = Scene::open(purpose, by_hand()).await;
     let stuck = scene.stuck(1).await.remove(0);
     let login = scene.login("kim").await;
@@ -56,7 +56,7 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
     assert!(why.contains("may or may not"), "{why}");
     let entry = kim
         .store
-        .read_back(*intent)
+        .resolve_unknown_outcome(*intent)
         .await
         .unwrap()
         .expect("an outcome");
@@ -101,7 +101,7 @@ async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
     let entry = kim
         .store
-        .read_back(*intent)
+        .resolve_unknown_outcome(*intent)
         .await
         .unwrap()
         .expect("an outcome");
@@ -137,7 +137,7 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
     };
     assert_eq!(
         kim.store
-            .read_back(*intent)
+            .resolve_unknown_outcome(*intent)
             .await
             .unwrap()
             .unwrap()
@@ -169,7 +169,7 @@ async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
         Outcome::Unknown { .. }
     ));
     pause(4 * 8).await;
-    kim.store.run_background().await.unwrap();
+    kim.store.run_next_background_task().await.unwrap();
     every_intent_ended(&scene).await;
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
     scene.close().await;

@@ -3,7 +3,7 @@
 use engine::clock;
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{OperatorInput, draw};
+use guard::plan::{OperatorInput, make_plan};
 use serde_json::json;
 
 use super::{is_done, paid_once};
@@ -43,7 +43,7 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
             "version": record_facts.detail.record.version, "attempt": record_facts.detail.record.attempt, "plan_hash": "by hand",
             "reason": "by hand", "ticket": "INC-1", "evidence_id": evidence,
             "expect": {
-                "payment_id": record_facts.detail.record.payment, "provider_ref": scene.desk().charges(&stuck.order)[0].id,
+                "payment_id": record_facts.detail.record.payment, "provider_ref": scene.desk().list_order_charges(&stuck.order)[0].id,
                 "amount": stuck.amount, "currency": "EUR",
             },
         })
@@ -132,14 +132,14 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     let stuck = records.remove(0);
     kim.look_up(&stuck).await;
     let record_facts = kim.read(&stuck).await;
-    let plan = draw(Request::Resume, &record_facts, &kim.context, clock::now()).unwrap();
+    let plan = make_plan(Request::Resume, &record_facts, &kim.context, clock::now()).unwrap();
     let input = OperatorInput {
         reason: "the worker died after the charge".to_owned(),
         ticket: "INC-1".to_owned(),
         ..OperatorInput::default()
     };
     let refused = plan
-        .arm(&record_facts, &input, &kim.context, clock::now())
+        .authorise(&record_facts, &input, &kim.context, clock::now())
         .unwrap_err()
         .to_string();
     assert!(refused.contains("phrase does not match"), "{refused}");

@@ -1,7 +1,7 @@
 //! A hand back from the asker's key to its end, with four logins: asker, approver, recoverer, and the pods.
 
-use demo::provider::{Answer, ChargeScript};
-use demo::service::{Recoverer, ServiceOptions, StallPoint};
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
+use demo::service::{InjectedHangPoint, RecoveryWorkerMode, ServiceOptions};
 
 use super::{every_intent_ended, paid_once};
 use crate::support::PATIENCE;
@@ -22,7 +22,7 @@ async fn stuck(scene: &Scene, names: &[&str]) -> Vec<Stuck> {
     for record in &records {
         scene
             .desk()
-            .script_charge(&record.order, ChargeScript::default());
+            .set_mock_charge_behaviour(&record.order, MockChargeBehaviour::default());
     }
     records
 }
@@ -64,13 +64,13 @@ async fn a_record_that_was_released_for_retry_is_charged_once_by_the_recoverer()
     assert!(
         reported.contains(&format!(
             "payment SUCCEEDED, charge {}",
-            scene.desk().charges("ord_one")[0].id
+            scene.desk().list_order_charges("ord_one")[0].id
         )),
         "{reported}"
     );
     paid_once(&scene, &records[0]).await;
     assert_eq!(
-        scene.desk().charges("ord_one")[0]
+        scene.desk().list_order_charges("ord_one")[0]
             .idempotency_key
             .as_deref(),
         Some("pay:shop-eu:one-ABCD")
@@ -90,19 +90,19 @@ async fn a_record_that_was_released_for_retry_is_charged_once_by_the_recoverer()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
     let (mut scene, mut two, records) = opened("handed back late", &["yes", "no"]).await;
-    scene.service.kill_recoverer();
+    scene.service.kill_recovery_worker();
     let mut ids = Vec::new();
     for record in &records {
         ids.push(two.retry_request(record).await);
     }
     // The first call was only slow: it arrives now, long after everybody looked.
     scene.charge_directly(&records[0]).await;
-    scene.desk().script_charge(
+    scene.desk().set_mock_charge_behaviour(
         &records[1].order,
-        ChargeScript::declined("insufficient_funds"),
+        MockChargeBehaviour::declined("insufficient_funds"),
     );
     scene.charge_directly(&records[1]).await;
-    scene.service.revive_recoverer();
+    scene.service.restart_recovery_worker();
     let (yes, no) = (
         until_ended(&scene, ids[0]).await,
         until_ended(&scene, ids[1]).await,
@@ -113,7 +113,7 @@ async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
         "{no}"
     );
     paid_once(&scene, &records[0]).await;
-    assert_eq!(scene.desk().charges(&records[1].order).len(), 1);
+    assert_eq!(scene.desk().list_order_charges(&records[1].order).len(), 1);
     every_intent_ended(&scene).await;
     scene.close().await;
 }
@@ -121,11 +121,11 @@ async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn withdrawn_in_time_it_is_never_taken() {
     let (mut scene, mut two, records) = opened("withdrawn", &["back", "next"]).await;
-    scene.service.kill_recoverer();
+    scene.service.kill_recovery_worker();
     let first = two.retry_request(&records[0]).await;
     two.withdraw(&records[0]).await;
     let second = two.retry_request(&records[1]).await;
-    scene.service.revive_recoverer();
+    scene.service.restart_recovery_worker();
     // The later one is served: it has looked at everything that waits.
     assert!(
         until_ended(&scene, second)
@@ -133,7 +133,12 @@ async fn withdrawn_in_time_it_is_never_taken() {
             .contains("finished recoverer")
     );
     assert_eq!(events(&scene, first).await, "withdrawn operator:kim");
-    assert!(scene.desk().charges(&records[0].order).is_empty());
+    assert!(
+        scene
+            .desk()
+            .list_order_charges(&records[0].order)
+            .is_empty()
+    );
     assert_eq!(scene.payments(&records[0].order).await, "unknown -");
     every_intent_ended(&scene).await;
     scene.close().await;
@@ -148,14 +153,14 @@ async fn past_its_time_nothing_is_charged() {
     // Taken in time, and then the recoverer slept too long.
     scene
         .service
-        .stalls()
-        .hang(&records[0].order, StallPoint::BeforeCall);
+        .hang_injection_handle()
+        .set_hang_point(&records[0].order, InjectedHangPoint::BeforeCall);
     let taken = two.retry_request(&records[0]).await;
     assert!(
         scene
             .service
-            .stalls()
-            .wait(&records[0].order, PATIENCE)
+            .hang_injection_handle()
+            .wait_until_request_hangs(&records[0].order, PATIENCE)
             .await,
         "the recoverer is about to charge"
     );
@@ -165,19 +170,25 @@ async fn past_its_time_nothing_is_charged() {
         )
     };
     scene.until(&over(taken), 1).await;
-    scene.service.stalls().wake(&records[0].order);
+    scene
+        .service
+        .hang_injection_handle()
+        .wake_hanging_worker(&records[0].order);
     let reported = until_ended(&scene, taken).await;
     assert!(
         reported.contains("refused recoverer: nothing was sent"),
         "{reported}"
     );
     // Never taken up at all.
-    scene.service.kill_recoverer();
+    scene.service.kill_recovery_worker();
     let missed = two.retry_request(&records[1]).await;
     scene.until(&over(missed), 1).await;
-    scene.service.revive_recoverer();
+    scene.service.restart_recovery_worker();
     for record in &records {
-        assert!(scene.desk().charges(&record.order).is_empty(), "{record:?}");
+        assert!(
+            scene.desk().list_order_charges(&record.order).is_empty(),
+            "{record:?}"
+        );
         assert_eq!(scene.payments(&record.order).await, "unknown -");
     }
     assert_eq!(events(&scene, missed).await, "");
@@ -191,10 +202,10 @@ async fn past_its_time_nothing_is_charged() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
     let points = [
-        StallPoint::BeforeLookUp,
-        StallPoint::BeforeCall,
-        StallPoint::BeforeSaving,
-        StallPoint::BeforeFinish,
+        InjectedHangPoint::BeforeLookUp,
+        InjectedHangPoint::BeforeCall,
+        InjectedHangPoint::BeforeSaving,
+        InjectedHangPoint::BeforeFinish,
     ];
     let (mut scene, mut two, records) = opened(
         "killed",
@@ -204,21 +215,31 @@ async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
     let mut ids = Vec::new();
     for (record, point) in records
         .iter()
-        .zip(points.into_iter().chain([StallPoint::BeforeCall]))
+        .zip(points.into_iter().chain([InjectedHangPoint::BeforeCall]))
     {
-        scene.service.stalls().hang(&record.order, point);
+        scene
+            .service
+            .hang_injection_handle()
+            .set_hang_point(&record.order, point);
         ids.push(two.retry_request(record).await);
         assert!(
-            scene.service.stalls().wait(&record.order, PATIENCE).await,
+            scene
+                .service
+                .hang_injection_handle()
+                .wait_until_request_hangs(&record.order, PATIENCE)
+                .await,
             "{point:?}"
         );
-        scene.service.kill_recoverer();
-        scene.service.stalls().release(&record.order);
+        scene.service.kill_recovery_worker();
+        scene
+            .service
+            .hang_injection_handle()
+            .remove_hang_point(&record.order);
         if *record == records[4] {
             // Here a client is quicker than the next recoverer.
             assert_eq!(super::insist(&scene, record).await, 201);
         }
-        scene.service.revive_recoverer();
+        scene.service.restart_recovery_worker();
     }
     for (record, id) in records.iter().zip(&ids) {
         let reported = until_ended(&scene, *id).await;
@@ -236,21 +257,21 @@ async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn while_the_provider_says_nothing_certain_the_retry_request_is_refused() {
     let (mut scene, mut two, records) = opened("not certain", &["open"]).await;
-    scene.service.kill_recoverer();
+    scene.service.kill_recovery_worker();
     let id = two.retry_request(&records[0]).await;
     let pending = demo::provider::ChargeStatus::Pending;
-    scene.desk().script_charge(
+    scene.desk().set_mock_charge_behaviour(
         &records[0].order,
-        ChargeScript {
+        MockChargeBehaviour {
             status: pending,
-            ..ChargeScript::default()
+            ..MockChargeBehaviour::default()
         },
     );
     scene.charge_directly(&records[0]).await;
-    scene.service.revive_recoverer();
+    scene.service.restart_recovery_worker();
     let reported = until_ended(&scene, id).await;
     assert!(reported.contains("refused recoverer: row 12"), "{reported}");
-    assert_eq!(scene.desk().charges(&records[0].order).len(), 1);
+    assert_eq!(scene.desk().list_order_charges(&records[0].order).len(), 1);
     // It gave the lease back: a person need not wait for its end.
     scene.until_expired(&records[0].id).await;
     every_intent_ended(&scene).await;
@@ -260,11 +281,11 @@ async fn while_the_provider_says_nothing_certain_the_retry_request_is_refused() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
     let (scene, mut two, records) = opened("lost again", &["lost"]).await;
-    scene.desk().script_charge(
+    scene.desk().set_mock_charge_behaviour(
         &records[0].order,
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         },
     );
     let id = two.retry_request(&records[0]).await;
@@ -281,7 +302,7 @@ async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_it_is_down_nobody_answers() {
     let down = ServiceOptions {
-        recoverer: Recoverer::Down {
+        recoverer: RecoveryWorkerMode::Down {
             why: "its deployment was rolled back",
         },
         ..brisk_service()

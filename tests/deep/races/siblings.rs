@@ -1,6 +1,6 @@
 //! One charge pays for one payment: another payment's charge is never adopted, whatever is asked or claimed.
 
-use demo::provider::{Answer, ChargeScript};
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use guard::action::Request;
 use serde_json::{Value, json};
 
@@ -9,13 +9,13 @@ use crate::support::scene::{Scene, Stuck, by_hand, call, intended};
 
 /// One order, two keys: the first was charged and its answer lost, the second never reached the provider.
 async fn double_order(scene: &Scene) -> (Stuck, Stuck) {
-    let lost = ChargeScript {
-        answer: Answer::Lost,
-        ..ChargeScript::default()
+    let lost = MockChargeBehaviour {
+        answer: ChargeResponseDelivery::Lost,
+        ..MockChargeBehaviour::default()
     };
-    let never = ChargeScript {
-        answer: Answer::NeverArrived,
-        ..ChargeScript::default()
+    let never = MockChargeBehaviour {
+        answer: ChargeResponseDelivery::NeverArrived,
+        ..MockChargeBehaviour::default()
     };
     let charged = scene
         .stuck_as([("FIRST-AAAA".to_owned(), "ord_1".to_owned(), lost)].into_iter())
@@ -40,7 +40,7 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
     let seen = serde_json::to_value(&record_facts.evidence[0])
         .unwrap()
         .to_string();
-    let charge = scene.desk().charges("ord_1")[0].id.clone();
+    let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
     assert!(seen.contains(&charge), "{seen}");
     let refused = kim
         .plan(Request::Resume, &other)
@@ -62,7 +62,7 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
         .unwrap_err()
         .to_string();
     assert!(refused.contains("is for the same order"), "{refused}");
-    assert_eq!(scene.desk().charges("ord_1").len(), 1);
+    assert_eq!(scene.desk().list_order_charges("ord_1").len(), 1);
     assert!(scene.asked_by_consoles() >= 3);
     scene.close().await;
 }
@@ -81,7 +81,7 @@ async fn forged_order(
         "version": record.version, "attempt": record.attempt, "plan_hash": "forged", "reason": "forged", "ticket": "INC-1",
         "evidence_id": evidence, "max_evidence_age_s": 300,
         "expect": {
-            "payment_id": record.payment, "provider_ref": scene.desk().charges("ord_1")[0].id,
+            "payment_id": record.payment, "provider_ref": scene.desk().list_order_charges("ord_1")[0].id,
             "amount": other.amount, "currency": "EUR",
         },
     })
@@ -89,7 +89,7 @@ async fn forged_order(
 
 /// Evidence for the other record, sent straight to the function, that lists the charge under these names.
 fn forged_evidence(scene: &Scene, other: &Stuck, reference: &Value, key: &Value) -> Value {
-    let charge = scene.desk().charges("ord_1").remove(0);
+    let charge = scene.desk().list_order_charges("ord_1").remove(0);
     json!({
         "environment": "demo", "operator": "kim", "scope": other.id.scope, "key": other.id.key,
         "evidence": {
@@ -146,7 +146,7 @@ async fn an_order_sent_straight_to_the_function_does_not_adopt_it_either() {
             "{answered:?}"
         );
     }
-    let charge = scene.desk().charges("ord_1")[0].id.clone();
+    let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
     assert_eq!(
         scene.payments("ord_1").await,
         format!("succeeded {charge}, unknown -")
@@ -162,7 +162,7 @@ async fn a_charge_that_only_a_record_remembers_is_somebodys_too() {
     let kim = scene.console("kim", &login).await;
     let mut raw = scene.raw(&login).await;
     // The worker of the first got as far as `charged`: the record knows the charge, the payment does not yet.
-    let charge = scene.desk().charges("ord_1")[0].id.clone();
+    let charge = scene.desk().list_order_charges("ord_1")[0].id.clone();
     scene
         .run(&format!(
             "UPDATE idempotency_keys SET recovery_point = 'charged', provider_ref = '{charge}' WHERE key = '{}'",

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use demo::provider::{Answer, ChargeScript};
-use demo::service::Recovered;
+use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
+use demo::service::RecoveryAttemptResult;
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan::Armed;
@@ -88,7 +88,7 @@ async fn after<T>(scene: &Scene, sign: Option<&String>, work: impl Future<Output
 /// Who says of themselves that they finished it.
 fn claims(
     outcomes: [(&str, &Outcome); 2],
-    recovered: &Recovered,
+    recovered: &RecoveryAttemptResult,
     reported: Option<ClientResponse>,
 ) -> Vec<String> {
     let mut claims: Vec<String> = outcomes
@@ -96,7 +96,7 @@ fn claims(
         .filter(|(_, outcome)| is_done(outcome))
         .map(|(who, _)| format!("operator:{who}"))
         .collect();
-    if *recovered == Recovered::Finished {
+    if *recovered == RecoveryAttemptResult::Finished {
         claims.push("recoverer".to_owned());
     }
     if reported
@@ -111,9 +111,9 @@ fn claims(
 }
 
 async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Split {
-    let lost = ChargeScript {
-        answer: Answer::Lost,
-        ..ChargeScript::default()
+    let lost = MockChargeBehaviour {
+        answer: ChargeResponseDelivery::Lost,
+        ..MockChargeBehaviour::default()
     };
     let cast = (0..LOST).map(|nth| {
         (
@@ -138,7 +138,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
             after(
                 scene,
                 waits(Favoured::Recoverer),
-                scene.service.recover(&stuck.id)
+                scene.service.recover_idempotency_record(&stuck.id)
             ),
             after(scene, waits(Favoured::Nobody), scene.reported(1, stuck)),
         );
@@ -316,7 +316,7 @@ async fn a_retry_request_a_hold_the_recoverer_and_a_retry_on_what_was_never_char
         for stuck in batch {
             scene
                 .desk()
-                .script_charge(&stuck.order, ChargeScript::default());
+                .set_mock_charge_behaviour(&stuck.order, MockChargeBehaviour::default());
         }
         let armed = two.approved(&batch.iter().collect::<Vec<_>>()).await;
         for (round, (stuck, send)) in batch.iter().zip(armed).enumerate() {

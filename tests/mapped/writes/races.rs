@@ -23,7 +23,7 @@ async fn race(service: &mut Service, change: &str) -> Ran {
         .await
         .unwrap();
     let lock = "BEGIN; SELECT 1 FROM shop.baskets WHERE id = 'b-1' FOR UPDATE";
-    demo::sql::run(&mut worker, lock).await.unwrap();
+    demo::sql::execute_script(&mut worker, lock).await.unwrap();
     let applying = service
         .place
         .command(&apply_arguments(&plan))
@@ -36,7 +36,7 @@ async fn race(service: &mut Service, change: &str) -> Ran {
         assert!(now() < deadline, "the resume never waited for the order");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    demo::sql::run(&mut worker, &format!("{change}; COMMIT"))
+    demo::sql::execute_script(&mut worker, &format!("{change}; COMMIT"))
         .await
         .unwrap();
     let ran = Ran::from(applying.wait_with_output().unwrap());

@@ -46,13 +46,13 @@ const OWN_READS: &[&str] = &[
 static SERVER_STATE: LazyLock<String> = LazyLock::new(|| {
     format!(
         "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, ({}) AS hidden",
-        mapping::readiness::hidden_tables("$1", "'{}'")
+        mapping::readiness::row_security_tables_sql("$1", "'{}'")
     )
 });
 
 /// Looks at the catalogue: files of ours that no team can lay another over.
 const OWN_FILES: &[&str] = &[
-    installed::FOUND,
+    installed::OBJECT_HASHES_SQL,
     include_str!("../../../crates/store/src/version.sql"),
     include_str!("../../../crates/mapping/src/catalog.sql"),
     include_str!("../../../crates/mapping/src/replicated.sql"),
@@ -309,7 +309,7 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     }
     if let Some(call) = CALL.captures(&line) {
         let function = call[1].to_owned();
-        return if calls::CALLS.contains(&function.as_str()) {
+        return if calls::GUARDED_FUNCTIONS.contains(&function.as_str()) {
             Ok(Shape::Call(function))
         } else {
             Err(format!("{function} is not a guarded function"))

@@ -47,7 +47,9 @@ END $$;
 
 /// Puts the triggers on every table of the service and of schema `unstuck`, as a superuser, while nobody writes yet.
 pub async fn install(admin: &mut PgConnection) {
-    sql::run(admin, INSTALL).await.expect("the triggers");
+    sql::execute_script(admin, INSTALL)
+        .await
+        .expect("the triggers");
 }
 
 /// What an application changed, and what of it must not be.
@@ -237,7 +239,11 @@ pub fn look(options: &sqlx::postgres::PgConnectOptions) {
         runtime.block_on(async {
             // A test that took its server away has nothing to show.
             let mut admin = options.connect().await.ok()?;
-            Some(seen(&mut admin, store::options::APPLICATION).await.broken)
+            Some(
+                seen(&mut admin, store::options::CONSOLE_APPLICATION_NAME)
+                    .await
+                    .broken,
+            )
         })
     });
     let broken = looking

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use unstuck::shell::recording::{ConsoleRecording, Piece};
+use unstuck::shell::recording::{ConsoleRecording, RecordingEvent};
 
 use super::Camera;
 
@@ -30,7 +30,7 @@ pub fn recording(
         if !text.is_empty() {
             recording
                 .pieces
-                .push((shown_before(*at, cuts), Piece::Output(text)));
+                .push((shown_before(*at, cuts), RecordingEvent::Output(text)));
         }
     }
     recording
@@ -38,9 +38,9 @@ pub fn recording(
 
 /// Everything a film writes to a terminal.
 pub fn written(recording: &ConsoleRecording) -> String {
-    let text = |(_, piece): &(Duration, Piece)| match piece {
-        Piece::Output(text) => text.clone(),
-        Piece::Resized(..) => String::new(),
+    let text = |(_, piece): &(Duration, RecordingEvent)| match piece {
+        RecordingEvent::Output(text) => text.clone(),
+        RecordingEvent::Resized(..) => String::new(),
     };
     recording.pieces.iter().map(text).collect()
 }

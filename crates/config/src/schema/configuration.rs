@@ -1,312 +1,315 @@
 //! The top level of `unstuck.toml`, and the sections that have no file of their own here.
 
-use super::Shape::{self, Duration, Integer, Table, Text, Texts};
-use super::{Key, aliased, key, mapping, policy, responses};
+use super::ValueType::{self, Duration, Integer, Table, Text, Texts};
+use super::{TomlKeySpec, describe_aliased_key, describe_key, mapping, policy, responses};
 use crate::aliases;
-use crate::settings::POLL;
+use crate::settings::DEFAULT_POLL_INTERVAL;
 
-pub(super) fn keys() -> Vec<Key> {
+pub(super) fn top_level_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "environment",
             Text,
             "The environment to use without `--environment`.",
         )
-        .default_is("the only environment"),
-        key(
+        .with_default_description("the only environment"),
+        describe_key(
             "poll",
             Duration,
             "The time between two polls of the database, from `1s` to `1h`.",
         )
-        .default_duration(POLL),
-        key(
+        .with_default_duration(DEFAULT_POLL_INTERVAL),
+        describe_key(
             "theme",
             Text,
             "The colour theme: `dark`, `light`, `ansi`, `mono`, or the name of a file in \
              the folder `themes` beside the configuration.",
         )
-        .default("dark"),
-        key(
+        .with_default("dark"),
+        describe_key(
             "environments",
-            Shape::map("NAME", Table(environment())),
+            ValueType::map_with_user_keys("NAME", Table(environment_section_keys())),
             "One section for each database. The name has up to 32 lower-case letters, \
              digits and dashes, and must equal the name that `unstuck install` stored in \
              the database.",
         ),
-        key(
+        describe_key(
             "schemas",
-            Shape::map("NAME", Table(mapping::keys())),
+            ValueType::map_with_user_keys("NAME", Table(mapping::mapping_section_keys())),
             "One section for each mapping of your tables and columns.",
         ),
-        key(
+        describe_key(
             "providers",
-            Shape::map("NAME", Table(provider())),
+            ValueType::map_with_user_keys("NAME", Table(provider_section_keys())),
             "One section for each payment provider, under the name that your service stores \
              for it.",
         ),
-        key(
+        describe_key(
             "policy",
-            Table(policy::keys()),
+            Table(policy::policy_section_keys()),
             "The time limits and thresholds that decisions depend on.",
         ),
-        key(
+        describe_key(
             "rules",
-            Table(rules()),
+            Table(rules_section_keys()),
             "Your own rules, and the rules that are switched off.",
         ),
-        key(
+        describe_key(
             "responses",
-            Table(responses::keys()),
+            Table(responses::responses_section_keys()),
             "The source of the rates of 409 and 422. Give exactly one of `file`, `command` \
              and `prometheus`.",
         ),
-        key(
+        describe_key(
             "normal",
-            Table(normal()),
+            Table(alarm_threshold_keys()),
             "The normal level of each signal. A count up to this number raises no alarm.",
         ),
-        key(
+        describe_key(
             "runbooks",
-            Shape::map("ALARM", Text),
+            ValueType::map_with_user_keys("ALARM", Text),
             "A link or a note to show with an alarm. The key is a rule's id such as `I1`, \
              or one of `unknown`, `stuck`, `pending`, `outbox`, `webhooks`, `handed_over` \
              (alias `escalated`), `xmin`, `409`, `422` and `recoverer`.",
         ),
-        key(
+        describe_key(
             "changes",
-            Table(changes()),
+            Table(changes_section_keys()),
             "The source of the deploys and other changes that the first screen shows.",
         ),
-        key(
+        describe_key(
             "links",
-            Shape::map("NAME", Text),
+            ValueType::map_with_user_keys("NAME", Text),
             "Links to show on a record's page. They may use `{scope}`, `{key}`, `{order}`, \
              `{payment}` and `{provider_ref}`, and `{from}` and `{to}` for five minutes \
              before its creation and after its last change.",
         ),
-        key(
+        describe_key(
             "filters",
-            Shape::map("NAME", Text),
+            ValueType::map_with_user_keys("NAME", Text),
             "Named filters, which you type in a list as `/@NAME`. A name is one word, and a \
              filter cannot refer to another.",
         ),
-        key(
+        describe_key(
             "keys",
-            Table(extra_keys()),
+            Table(key_binding_keys()),
             "Extra keys, such as `\"n\"`, `\"Ctrl-n\"` or `\"F2\"`. They work beside the \
              built-in keys, must not clash with them, and never work in a dialog.",
         ),
     ]
 }
 
-fn environment() -> Vec<Key> {
+fn environment_section_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "kind",
-            Shape::choice(&["production", "staging", "development", "demo"]),
+            ValueType::string_enum(&["production", "staging", "development", "demo"]),
             "The kind of environment. Production has the strictest safeguards.",
         )
         .required(),
-        key(
+        describe_key(
             "database_url_env",
             Text,
             "The environment variable that holds the database address, in any form that \
              psql accepts.",
         )
-        .default("UNSTUCK_DATABASE_URL"),
-        key(
+        .with_default("UNSTUCK_DATABASE_URL"),
+        describe_key(
             "password_command",
             Text,
             "A command line that prints the database password. It runs before every \
              connection.",
         ),
-        key(
+        describe_key(
             "schema",
             Text,
             "The `[schemas.NAME]` that describes this database, or `reference` for the \
              demo's tables.",
         )
-        .default_is("the only mapping"),
-        key(
+        .with_default_description("the only mapping"),
+        describe_key(
             "profile",
             Text,
             "The former name of `schema`. It is ignored if `schema` is set.",
         ),
-        key(
+        describe_key(
             "pooling",
-            Shape::choice(&["session", "transaction"]),
+            ValueType::string_enum(&["session", "transaction"]),
             "Set `transaction` if the database is behind a transaction pooler that is not \
              detected automatically.",
         )
-        .default("session"),
-        key(
+        .with_default("session"),
+        describe_key(
             "mode",
-            Shape::choice(&["live", "test"]),
+            ValueType::string_enum(&["live", "test"]),
             "The mode that charges must have in this environment.",
         )
-        .default_is("`mode` of `[policy]`"),
-        key(
+        .with_default_description("`mode` of `[policy]`"),
+        describe_key(
             "providers",
             Texts,
             "The `[providers.NAME]` sections that this environment uses.",
         )
-        .default_is("all providers"),
-        key(
+        .with_default_description("all providers"),
+        describe_key(
             "responses",
-            Table(responses::keys()),
+            Table(responses::responses_section_keys()),
             "A source of the rates of 409 and 422 that replaces the top-level `[responses]` \
              in this environment.",
         ),
     ]
 }
 
-fn provider() -> Vec<Key> {
-    const GUARANTEES: &[&str] = &["strong", "search", "off"];
-    let built_in = provider::BUILT_IN.iter().map(|(name, _)| *name).collect();
+fn provider_section_keys() -> Vec<TomlKeySpec> {
+    const LOOKUP_CONSISTENCY_CHOICES: &[&str] = &["strong", "search", "off"];
+    let built_in = provider::BUILT_IN_ADAPTERS
+        .iter()
+        .map(|(name, _)| *name)
+        .collect();
     vec![
-        key(
+        describe_key(
             "adapter",
-            Shape::Choice(built_in),
+            ValueType::Choice(built_in),
             "The built-in adapter to use. It cannot be combined with `file`.",
         )
-        .default_is("the section's name"),
-        key(
+        .with_default_description("the section's name"),
+        describe_key(
             "file",
             Text,
             "The path of your own adapter file, relative to the configuration.",
         ),
-        key(
+        describe_key(
             "base_url",
             Text,
             "The address of the provider's API. It must be HTTPS, except on loopback.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "secret_env",
             Text,
             "The environment variable that holds a read-only API key.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "user_env",
             Text,
             "The environment variable that holds the second credential, such as a client id or a \
              merchant code.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "reference",
-            Shape::choice(&["order_code", "order", "reference", "payment", "key"]),
+            ValueType::string_enum(&["order_code", "order", "reference", "payment", "key"]),
             "Which of your ids your service sends as the provider's reference. The values are the \
              keys of `links`.",
         )
-        .default("payment"),
-        key(
+        .with_default("payment"),
+        describe_key(
             "timeout",
             Duration,
             "The timeout of one request to the provider.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "requests_per_second",
             Integer,
             "The most requests to the provider in one second. A key in test mode gets half of it.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "escalate_after",
             Duration,
             "How long after the last possible attempt a charge that is not final is escalated. \
              With it, an unknown status and a \"not found\" that cannot become proof are \
              escalated too.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "list_parameters",
-            Shape::map("NAME", Text),
+            ValueType::map_with_user_keys("NAME", Text),
             "Extra query parameters for the provider's lists, such as a location or a profile.",
         ),
-        key(
+        describe_key(
             "key_retention",
             Duration,
             "How long the provider remembers an idempotency key. Without it, unstuck never \
              lets the service retry a payment.",
         )
-        .default_is("the adapter's"),
-        aliased(
-            aliases::SETTLE,
+        .with_default_description("the adapter's"),
+        describe_aliased_key(
+            aliases::VISIBILITY_DELAY_KEY_ALIAS,
             Duration,
             "How long after a call a charge may take to appear in look-ups.",
         )
-        .default_is("the adapter's"),
-        key(
+        .with_default_description("the adapter's"),
+        describe_key(
             "lookup_by_key",
-            Shape::choice(GUARANTEES),
+            ValueType::string_enum(LOOKUP_CONSISTENCY_CHOICES),
             "The reliability of an adapter's optional look-up by idempotency key: `strong` \
              never misses a charge, `search` may lag, and `off` is never sent.",
         )
-        .default_is("tried, and ignored if the provider has no such filter"),
-        key(
+        .with_default_description("tried, and ignored if the provider has no such filter"),
+        describe_key(
             "lookup_by_order",
-            Shape::choice(GUARANTEES),
+            ValueType::string_enum(LOOKUP_CONSISTENCY_CHOICES),
             "The reliability of an adapter's optional look-up by order, with the same \
              values as `lookup_by_key`.",
         )
-        .default_is("tried, and ignored if the provider has no such filter"),
-        key(
+        .with_default_description("tried, and ignored if the provider has no such filter"),
+        describe_key(
             "confirms",
-            Shape::choice(&["customer", "server"]),
+            ValueType::string_enum(&["customer", "server"]),
             "For Stripe: `server` declares that nobody confirms a declined payment intent \
              again, so that its payment can be marked as failed.",
         )
-        .default_is("`customer`"),
-        key(
+        .with_default_description("`customer`"),
+        describe_key(
             "links",
-            Table(links()),
+            Table(charge_link_field_keys()),
             "The fields of a charge that hold your ids, written like `metadata.order_id`.",
         )
-        .default_is("learned from recent paid payments"),
-        key(
+        .with_default_description("learned from recent paid payments"),
+        describe_key(
             "headers",
-            Shape::map("HEADER", Text),
+            ValueType::map_with_user_keys("HEADER", Text),
             "Extra HTTP headers for every request. They cannot carry the secret or change \
              the method.",
         ),
     ]
 }
 
-fn links() -> Vec<Key> {
+fn charge_link_field_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "order",
             Text,
             "The field that holds `order_id` of the payment.",
         ),
-        key(
+        describe_key(
             "order_code",
             Text,
             "The field that holds `code` of the order. Give either this or `order`.",
         ),
-        key("payment", Text, "The field that holds `id` of the payment."),
-        key(
+        describe_key("payment", Text, "The field that holds `id` of the payment."),
+        describe_key(
             "reference",
             Text,
             "The field that holds `reference` of the payment. Give either this or \
              `payment`.",
         ),
-        key("key", Text, "The field that holds the provider key."),
+        describe_key("key", Text, "The field that holds the provider key."),
     ]
 }
 
-fn rules() -> Vec<Key> {
+fn rules_section_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "folder",
             Text,
             "A folder with one SQL file for each of your own rules, relative to the \
              configuration.",
         ),
-        key(
+        describe_key(
             "off",
             Texts,
             "The ids of rules that are never checked, such as `[\"I3\"]`.",
@@ -314,73 +317,73 @@ fn rules() -> Vec<Key> {
     ]
 }
 
-fn normal() -> Vec<Key> {
+fn alarm_threshold_keys() -> Vec<TomlKeySpec> {
     vec![
-        key("unknown", Integer, "Payments with unknown outcome.").default(0),
-        key(
+        describe_key("unknown", Integer, "Payments with unknown outcome.").with_default(0),
+        describe_key(
             "stuck",
             Integer,
             "Records that are still in progress long after their lease expired.",
         )
-        .default(0),
-        key(
+        .with_default(0),
+        describe_key(
             "pending",
             Integer,
             "Payments that have been pending for a long time.",
         )
-        .default(0),
-        key(
+        .with_default(0),
+        describe_key(
             "outbox",
             Integer,
             "Outbox events that should have been published.",
         )
-        .default(0),
-        key(
+        .with_default(0),
+        describe_key(
             "webhooks",
             Integer,
             "Provider events that were received but not applied.",
         )
-        .default(0),
-        aliased(
-            aliases::ESCALATED,
+        .with_default(0),
+        describe_aliased_key(
+            aliases::ESCALATED_KEY_ALIAS,
             Integer,
             "Escalated records that nobody has claimed.",
         )
-        .default(0),
-        key(
+        .with_default(0),
+        describe_key(
             "xmin",
             Integer,
             "The database's oldest open transaction. This signal never raises an alarm.",
         ),
-        key(
+        describe_key(
             "409",
             Integer,
             "The share of responses with status 409, in tenths of a per cent.",
         )
-        .default_is("an alarm on a sudden rise"),
-        key(
+        .with_default_description("an alarm on a sudden rise"),
+        describe_key(
             "422",
             Integer,
             "The share of responses with status 422, in tenths of a per cent.",
         )
-        .default_is("an alarm on a sudden rise"),
-        key(
+        .with_default_description("an alarm on a sudden rise"),
+        describe_key(
             "503",
             Integer,
             "The share of responses with status 503, in tenths of a per cent. A \
              higher share is highlighted on the first screen.",
         ),
-        aliased(
-            aliases::ANSWERS,
+        describe_aliased_key(
+            aliases::RESPONSE_RATE_KEY_ALIAS,
             Integer,
             "The number of responses per minute. It is shown for comparison.",
         ),
     ]
 }
 
-fn changes() -> Vec<Key> {
+fn changes_section_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "command",
             Text,
             "A shell command that prints one line for each change, such as \
@@ -390,8 +393,8 @@ fn changes() -> Vec<Key> {
     ]
 }
 
-fn extra_keys() -> Vec<Key> {
-    const ACTIONS: &[(&str, &str)] = &[
+fn key_binding_keys() -> Vec<TomlKeySpec> {
+    const BINDABLE_ACTIONS: &[(&str, &str)] = &[
         ("down", "Moves down."),
         ("up", "Moves up."),
         ("first", "Moves to the first row."),
@@ -413,6 +416,8 @@ fn extra_keys() -> Vec<Key> {
         ("ticket", "Opens tab 7, the support ticket."),
         ("log", "Opens tab 8, the audit log."),
     ];
-    let actions = ACTIONS.iter();
-    actions.map(|(name, does)| key(name, Text, does)).collect()
+    let actions = BINDABLE_ACTIONS.iter();
+    actions
+        .map(|(name, does)| describe_key(name, Text, does))
+        .collect()
 }

@@ -1,177 +1,190 @@
 //! The keys of `[schemas.NAME]`. Relations and roles come from the table that the reader uses.
 
-use mapping::{Kind, Relation};
+use mapping::{ColumnRoleKind, Relation};
 
-use super::Shape::{self, Duration, Row, Rows, Step, Table, Text, Texts};
-use super::{Key, key, roles};
+use super::ValueType::{self, Duration, Row, Rows, Step, Table, Text, Texts};
+use super::{TomlKeySpec, describe_key, roles};
 
-pub(super) fn keys() -> Vec<Key> {
+pub(super) fn mapping_section_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "tables",
-            Table(relations()),
+            Table(mapped_table_keys()),
             "One section for each relation that you map. Map `payments`, `idempotency_keys` \
              or both.",
         )
         .required(),
-        key(
+        describe_key(
             "finish",
-            Table(finish()),
+            Table(resume_section_keys()),
             "The changes that a resume writes to your tables, or the step by which your \
              application records a payment.",
         )
-        .default_is("decisions wait for your service"),
-        key(
+        .with_default_description("decisions wait for your service"),
+        describe_key(
             "not_confirmed",
             Texts,
             "The roles that `unstuck init --yes` guessed. The first screen and `unstuck \
              check` show them until you remove them from this list.",
         ),
-        key(
+        describe_key(
             "ignored_tables",
             Texts,
             "Tables that look like stores of idempotency keys and have nothing to do with your \
              payments. `init`, `doctor` and plans name any other such table until it is mapped.",
         ),
-        key(
+        describe_key(
             "plans",
-            Shape::choice(&["as_needed", "kept"]),
+            ValueType::string_enum(&["as_needed", "kept"]),
             "With `kept`, PostgreSQL plans each poll query once. Use it only after you have \
              measured that this is faster on your tables.",
         )
-        .default("as_needed"),
+        .with_default("as_needed"),
     ]
 }
 
-fn relations() -> Vec<Key> {
-    let relations = Relation::words().into_iter();
+fn mapped_table_keys() -> Vec<TomlKeySpec> {
+    let relations = Relation::all_names().into_iter();
     relations
         .filter_map(|name| name.parse().ok())
-        .map(relation)
+        .map(key_for_mapped_table)
         .collect()
 }
 
-fn relation(relation: Relation) -> Key {
-    let from = key("from", Text, "A table, a view or one SELECT.").required();
-    let roles = relation.roles().iter().map(|&(name, kind, is_required)| {
-        let role = key(name, Shape::Role(kind), roles::describe(relation, name));
-        if is_required {
-            role.required()
-        } else {
-            with_default(role, kind)
-        }
-    });
+fn key_for_mapped_table(relation: Relation) -> TomlKeySpec {
+    let from = describe_key("from", Text, "A table, a view or one SELECT.").required();
+    let roles = relation
+        .column_roles()
+        .iter()
+        .map(|&(name, kind, is_required)| {
+            let role = describe_key(
+                name,
+                ValueType::Role(kind),
+                roles::describe_column_role(relation, name),
+            );
+            if is_required {
+                role.required()
+            } else {
+                apply_column_role_default(role, kind)
+            }
+        });
     let keys = std::iter::once(from).chain(roles).collect();
     let shape = if relation == Relation::IdempotencyKeys {
-        Shape::Relation(keys)
+        ValueType::Relation(keys)
     } else {
         Table(keys)
     };
-    key(relation.as_str(), shape, roles::describe_relation(relation))
+    describe_key(
+        relation.as_str(),
+        shape,
+        roles::describe_mapped_table(relation),
+    )
 }
 
-fn with_default(role: Key, kind: Kind) -> Key {
+fn apply_column_role_default(role: TomlKeySpec, kind: ColumnRoleKind) -> TomlKeySpec {
     match role.name {
-        "order_paid" => role.default("once"),
-        "amount_unit" => role.default_is("`minor` for integer columns, otherwise `major`"),
-        "charge" => role.default_is("every call"),
-        _ if kind == Kind::Zone => role.default("UTC"),
+        "order_paid" => role.with_default("once"),
+        "amount_unit" => {
+            role.with_default_description("`minor` for integer columns, otherwise `major`")
+        }
+        "charge" => role.with_default_description("every call"),
+        _ if kind == ColumnRoleKind::Zone => role.with_default("UTC"),
         _ => role,
     }
 }
 
-fn finish() -> Vec<Key> {
+fn resume_section_keys() -> Vec<TomlKeySpec> {
     vec![
-        key(
+        describe_key(
             "late_worker",
-            Shape::choice(&["guarded"]),
+            ValueType::string_enum(&["guarded"]),
             "Declares that a worker's last transaction fails once the record is finished. \
              Steps that write rows need either this or `worker_life`.",
         ),
-        key(
+        describe_key(
             "worker_life",
             Duration,
             "How long a worker may still write after its lease expired. A resume waits this \
              long.",
         ),
-        key("staging_charges", Shape::choice(&["test", "test_or_live"]), "The charges that can finish a payment outside production. Allow live ones only for a copy of the production database.").default("test"),
-key(
+        describe_key("staging_charges", ValueType::string_enum(&["test", "test_or_live"]), "The charges that can finish a payment outside production. Allow live ones only for a copy of the production database.").with_default("test"),
+describe_key(
             "event",
             Text,
             "The type of the provider's event that makes your application record a payment. \
              The operator is told to send that event again.",
         ),
-        key(
+        describe_key(
             "step",
             Text,
             "Your own instruction for recording a payment in the application.",
         ),
-        key(
+        describe_key(
             "step_without_ref",
             Text,
             "An instruction that replaces `event` and `step` when the payment stores no \
              provider id.",
         ),
-        key(
+        describe_key(
             "command",
             Texts,
             "A program and its arguments that record the payment in your application. It \
              runs without a shell after the decision is stored.",
         ),
-        key(
+        describe_key(
             "command_timeout",
             Duration,
             "The time limit of `command`, from `1s` to `15m`.",
         )
-        .default("30s"),
-        key(
+        .with_default("30s"),
+        describe_key(
             "adopt",
-            Step(step()),
+            Step(resume_write_keys()),
             "The writes that mark a payment as paid when the provider has the money. It \
              cannot be combined with `event`, `step` or `command`.",
         )
-        .default_is("the decision waits for your service"),
-        key(
+        .with_default_description("the decision waits for your service"),
+        describe_key(
             "fail",
-            Step(step()),
+            Step(resume_write_keys()),
             "The writes for a charge that was declined, was refunded as the order's second \
              charge, or is proven not to exist.",
         )
-        .default_is("the decision waits for your service"),
-        key(
+        .with_default_description("the decision waits for your service"),
+        describe_key(
             "hold",
-            Step(step()),
+            Step(resume_write_keys()),
             "The writes for an operator's hold. Even an empty section makes a hold take the \
              lease, which blocks your workers.",
         )
-        .default_is("a hold is advisory"),
-        key(
+        .with_default_description("a hold is advisory"),
+        describe_key(
             "release",
-            Step(step()),
+            Step(resume_write_keys()),
             "The writes for the release of a hold.",
         )
-        .default_is("only the lease is ended"),
+        .with_default_description("only the lease is ended"),
     ]
 }
 
-fn step() -> Vec<Key> {
+fn resume_write_keys() -> Vec<TomlKeySpec> {
     vec![
-        key("idempotency_keys", Row, "The columns to set on the record."),
-        key(
+        describe_key("idempotency_keys", Row, "The columns to set on the record."),
+        describe_key(
             "payments",
             Row,
             "The columns to set on the payment. If no unfinished state of payments is \
              mapped, the row is inserted.",
         ),
-        key("orders", Row, "The columns to set on the order."),
-        key(
+        describe_key("orders", Row, "The columns to set on the order."),
+        describe_key(
             "attempts",
             Row,
             "The columns to set on the row of the current attempt.",
         ),
-        key(
+        describe_key(
             "insert",
-            Shape::map("TABLE", Rows),
+            ValueType::map_with_user_keys("TABLE", Rows),
             "Rows to insert, by the name of their table. The key `\"@from\"` limits a row \
              to payments in some of the states `created`, `open` and `unknown`.",
         ),

@@ -2,10 +2,10 @@
 
 use mapping::Relation;
 
-/// Roles with their descriptions.
-type Descriptions = &'static [(&'static str, &'static str)];
+/// The column roles of a mapped table, each with its description.
+type ColumnRoleDescriptions = &'static [(&'static str, &'static str)];
 
-pub(super) fn describe_relation(relation: Relation) -> &'static str {
+pub(super) fn describe_mapped_table(relation: Relation) -> &'static str {
     match relation {
         Relation::IdempotencyKeys => {
             "One row for each idempotency record, which is what your service stores for one key."
@@ -27,29 +27,34 @@ pub(super) fn describe_relation(relation: Relation) -> &'static str {
     }
 }
 
-/// Returns an empty text for a role that has no description, which a test reports.
-pub(super) fn describe(relation: Relation, role: &str) -> &'static str {
+/// Returns the description of a column role in a table mapping, or an empty string if the role has none. A test reports
+/// missing descriptions.
+pub(super) fn describe_column_role(relation: Relation, role: &str) -> &'static str {
     let own = match relation {
-        Relation::IdempotencyKeys => IDEMPOTENCY_KEYS,
-        Relation::Payments => PAYMENTS,
-        Relation::Orders => ORDERS,
-        Relation::Attempts => ATTEMPTS,
-        Relation::Transitions => TRANSITIONS,
-        Relation::Refunds => REFUNDS,
-        Relation::Outbox => OUTBOX,
-        Relation::ApiRequests => API_REQUESTS,
-        Relation::ProviderCalls => PROVIDER_CALLS,
-        Relation::WebhookEvents => WEBHOOK_EVENTS,
-        Relation::SagaSteps => SAGA_STEPS,
-        Relation::SettlementLines => SETTLEMENT_LINES,
-        Relation::ServiceEvents => SERVICE_EVENTS,
+        Relation::IdempotencyKeys => IDEMPOTENCY_KEY_COLUMN_ROLES,
+        Relation::Payments => PAYMENT_COLUMN_ROLES,
+        Relation::Orders => ORDER_COLUMN_ROLES,
+        Relation::Attempts => ATTEMPT_COLUMN_ROLES,
+        Relation::Transitions => STATUS_CHANGE_COLUMN_ROLES,
+        Relation::Refunds => REFUND_COLUMN_ROLES,
+        Relation::Outbox => OUTBOX_COLUMN_ROLES,
+        Relation::ApiRequests => API_REQUEST_COLUMN_ROLES,
+        Relation::ProviderCalls => PROVIDER_CALL_COLUMN_ROLES,
+        Relation::WebhookEvents => WEBHOOK_EVENT_COLUMN_ROLES,
+        Relation::SagaSteps => SAGA_STEP_COLUMN_ROLES,
+        Relation::SettlementLines => SETTLEMENT_LINE_COLUMN_ROLES,
+        Relation::ServiceEvents => SERVICE_EVENT_COLUMN_ROLES,
     };
-    let found = own.iter().chain(COMMON).find(|(name, _)| *name == role);
+    let found = own
+        .iter()
+        .chain(COMMON_COLUMN_ROLES)
+        .find(|(name, _)| *name == role);
     found.map_or("", |(_, description)| description)
 }
 
-/// These apply unless a relation has its own description of the role.
-const COMMON: Descriptions = &[
+/// The descriptions of column roles that several mapped tables share. They apply unless a table has its own description
+/// of the role.
+const COMMON_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("id", "The row's own id."),
     ("scope", "The scope of the record that the row belongs to."),
     (
@@ -124,7 +129,7 @@ const COMMON: Descriptions = &[
     ),
 ];
 
-const IDEMPOTENCY_KEYS: Descriptions = &[
+const IDEMPOTENCY_KEY_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("id", "The record's own id, for a link by id."),
     (
         "scope",
@@ -185,7 +190,7 @@ const IDEMPOTENCY_KEYS: Descriptions = &[
     ),
 ];
 
-const PAYMENTS: Descriptions = &[
+const PAYMENT_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("id", "The payment's id."),
     ("record", "The link to the payment's idempotency record."),
     ("order_id", "The order or invoice that the payment pays."),
@@ -233,7 +238,7 @@ const PAYMENTS: Descriptions = &[
     ),
 ];
 
-const ORDERS: Descriptions = &[
+const ORDER_COLUMN_ROLES: ColumnRoleDescriptions = &[
     (
         "id",
         "The order's id, as `order_id` of the payments holds it.",
@@ -265,7 +270,7 @@ const ORDERS: Descriptions = &[
     ),
 ];
 
-const ATTEMPTS: Descriptions = &[
+const ATTEMPT_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("attempt", "The number of the attempt."),
     ("worker", "The name of the worker."),
     (
@@ -276,7 +281,7 @@ const ATTEMPTS: Descriptions = &[
     ("outcome", "How the attempt ended."),
 ];
 
-const TRANSITIONS: Descriptions = &[
+const STATUS_CHANGE_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("from_status", "The payment's status before the change."),
     ("to_status", "The payment's status after the change."),
     ("at", "When the status changed."),
@@ -284,13 +289,13 @@ const TRANSITIONS: Descriptions = &[
     ("reason", "The reason for the change."),
 ];
 
-const REFUNDS: Descriptions = &[
+const REFUND_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("amount", "The refunded amount."),
     ("status", "The status of the refund."),
     ("provider_ref", "The provider's id of the refund."),
 ];
 
-const OUTBOX: Descriptions = &[
+const OUTBOX_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("type", "The type of the event."),
     (
         "succeeded",
@@ -303,7 +308,7 @@ const OUTBOX: Descriptions = &[
     ),
 ];
 
-const API_REQUESTS: Descriptions = &[
+const API_REQUEST_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("id", "A number that grows with each row."),
     ("at", "When the response was sent."),
     ("status", "The HTTP status as a number."),
@@ -335,7 +340,7 @@ const API_REQUESTS: Descriptions = &[
     ),
 ];
 
-const PROVIDER_CALLS: Descriptions = &[
+const PROVIDER_CALL_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("provider", "The name of the provider that was called."),
     ("at", "When the call was sent."),
     ("finished_at", "When the call ended."),
@@ -357,7 +362,7 @@ const PROVIDER_CALLS: Descriptions = &[
     ("pod", "The instance of your service that made the call."),
 ];
 
-const WEBHOOK_EVENTS: Descriptions = &[
+const WEBHOOK_EVENT_COLUMN_ROLES: ColumnRoleDescriptions = &[
     (
         "event_id",
         "The provider's id of the event, which is the same in each delivery.",
@@ -384,7 +389,7 @@ const WEBHOOK_EVENTS: Descriptions = &[
     ),
 ];
 
-const SAGA_STEPS: Descriptions = &[
+const SAGA_STEP_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("saga_id", "The id of the saga."),
     ("position", "The position of the step within its saga."),
     ("step", "The name of the step."),
@@ -396,7 +401,7 @@ const SAGA_STEPS: Descriptions = &[
     ("compensated", "The step was compensated."),
 ];
 
-const SETTLEMENT_LINES: Descriptions = &[
+const SETTLEMENT_LINE_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("report", "The name of the report that has the line."),
     (
         "type",
@@ -406,7 +411,7 @@ const SETTLEMENT_LINES: Descriptions = &[
     ("imported_at", "When the line was imported."),
 ];
 
-const SERVICE_EVENTS: Descriptions = &[
+const SERVICE_EVENT_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("at", "When the event happened."),
     (
         "kind",

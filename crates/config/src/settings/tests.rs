@@ -2,17 +2,19 @@
 
 use std::path::Path;
 
-use crate::settings::{DATABASE_URL, Overrides, Settings, SettingsError, look};
-use crate::{Config, read};
-use console::world::Acting;
+use crate::settings::{
+    CommandLineOverrides, DATABASE_URL_VARIABLE, Settings, SettingsError, resolve_theme_and_charset,
+};
+use crate::{Config, parse_config};
+use console::world::WriteMode;
 use payments::evidence::Mode;
 use payments::text::glyphs::Charset;
 
-fn config(text: &str) -> Config {
-    read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap()
+fn parse_test_config(text: &str) -> Config {
+    parse_config(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap()
 }
 
-const TWO: &str = r#"
+const TWO_ENVIRONMENTS_TOML: &str = r#"
     [environments.prod]
     kind = "production"
     database_url_env = "PROD_URL"
@@ -24,27 +26,31 @@ const TWO: &str = r#"
     [providers.lab]
 "#;
 
-fn in_prod(name: &str) -> Option<String> {
+fn fake_production_env_var(name: &str) -> Option<String> {
     match name {
         "PROD_URL" => Some("postgres://ops:hunter2@prod".to_owned()),
-        DATABASE_URL => Some("postgres://fallback".to_owned()),
+        DATABASE_URL_VARIABLE => Some("postgres://fallback".to_owned()),
         "USER" => Some("ada".to_owned()),
         "LANG" => Some("C.UTF-8".to_owned()),
         _ => None,
     }
 }
 
-fn resolve(asked: Option<&str>, text: &str) -> Result<Settings, SettingsError> {
-    let overrides = Overrides {
+fn resolve_test_settings(asked: Option<&str>, text: &str) -> Result<Settings, SettingsError> {
+    let overrides = CommandLineOverrides {
         environment: asked.map(str::to_owned),
-        ..Overrides::default()
+        ..CommandLineOverrides::default()
     };
-    Settings::resolve(&overrides, config(text), &in_prod)
+    Settings::resolve(
+        &overrides,
+        parse_test_config(text),
+        &fake_production_env_var,
+    )
 }
 
 #[test]
-fn an_environment_brings_its_own() {
-    let prod = resolve(Some("prod"), TWO).unwrap();
+fn each_environment_has_own_settings() {
+    let prod = resolve_test_settings(Some("prod"), TWO_ENVIRONMENTS_TOML).unwrap();
     assert!(
         format!("{:?}", prod.database).contains("\"prod\""),
         "{:?}",
@@ -55,8 +61,8 @@ fn an_environment_brings_its_own() {
         (Some(Mode::Live), 1)
     );
     assert_eq!(prod.operator.as_str(), "ada");
-    assert_eq!(prod.acting, Acting::Off);
-    let dev = resolve(Some("dev"), TWO).unwrap();
+    assert_eq!(prod.acting, WriteMode::Off);
+    let dev = resolve_test_settings(Some("dev"), TWO_ENVIRONMENTS_TOML).unwrap();
     assert!(
         format!("{:?}", dev.database).contains("\"fallback\""),
         "{:?}",
@@ -68,45 +74,58 @@ fn an_environment_brings_its_own() {
 #[test]
 fn the_environment_is_never_guessed() {
     assert!(matches!(
-        resolve(None, TWO),
+        resolve_test_settings(None, TWO_ENVIRONMENTS_TOML),
         Err(SettingsError::WhichEnvironment { .. })
     ));
     assert!(matches!(
-        resolve(Some("qa"), TWO),
+        resolve_test_settings(Some("qa"), TWO_ENVIRONMENTS_TOML),
         Err(SettingsError::NoSuchEnvironment { .. })
     ));
     assert!(matches!(
-        resolve(Some("qa"), ""),
+        resolve_test_settings(Some("qa"), ""),
         Err(SettingsError::NoSuchEnvironment { .. })
     ));
-    assert_eq!(resolve(None, "").unwrap().environment, None);
+    assert_eq!(resolve_test_settings(None, "").unwrap().environment, None);
     let only = "[environments.dev]\nkind = \"development\"\n";
     assert_eq!(
-        resolve(None, only).unwrap().environment.unwrap().name,
+        resolve_test_settings(None, only)
+            .unwrap()
+            .environment
+            .unwrap()
+            .name,
         "dev"
     );
 }
 
 #[test]
-fn a_named_variable_has_no_stand_in() {
-    let overrides = Overrides {
+fn named_database_variable_has_no_fallback() {
+    let overrides = CommandLineOverrides {
         environment: Some("prod".to_owned()),
-        ..Overrides::default()
+        ..CommandLineOverrides::default()
     };
-    let settled = Settings::resolve(&overrides, config(TWO), &|name| {
-        [DATABASE_URL, "PGHOST"]
-            .contains(&name)
-            .then(|| "somewhere-else".to_owned())
-    });
+    let settled = Settings::resolve(
+        &overrides,
+        parse_test_config(TWO_ENVIRONMENTS_TOML),
+        &|name| {
+            [DATABASE_URL_VARIABLE, "PGHOST"]
+                .contains(&name)
+                .then(|| "somewhere-else".to_owned())
+        },
+    );
     let error = settled.unwrap().database.unwrap_err();
     assert_eq!(error, SettingsError::NoDatabase("PROD_URL".to_owned()));
 }
 
 #[test]
-fn the_variables_of_psql_count_where_no_address_is_set() {
+fn pg_variables_apply_without_database_url() {
     let with = |known: &str| {
         let variable = |name: &str| (name == known).then(|| "shop".to_owned());
-        Settings::resolve(&Overrides::default(), config(""), &variable).unwrap()
+        Settings::resolve(
+            &CommandLineOverrides::default(),
+            parse_test_config(""),
+            &variable,
+        )
+        .unwrap()
     };
     for known in ["PGHOST", "PGDATABASE"] {
         let settings = with(known);
@@ -117,16 +136,16 @@ fn the_variables_of_psql_count_where_no_address_is_set() {
     }
     assert_eq!(
         with("PGPASSWORD").database.unwrap_err(),
-        SettingsError::NoDatabase(DATABASE_URL.to_owned())
+        SettingsError::NoDatabase(DATABASE_URL_VARIABLE.to_owned())
     );
     let gone = with("PGSERVICE").database.unwrap_err().to_string();
     assert!(gone.contains("there is no service shop"), "{gone}");
 }
 
 #[test]
-fn the_look_follows_what_was_asked_last() {
-    let of = |overrides: &Overrides, vars: &[(&str, &str)]| {
-        let look = look(
+fn theme_and_charset_follow_overrides() {
+    let of = |overrides: &CommandLineOverrides, vars: &[(&str, &str)]| {
+        let look = resolve_theme_and_charset(
             overrides,
             Some(&Config {
                 theme: Some("light".into()),
@@ -140,7 +159,7 @@ fn the_look_follows_what_was_asked_last() {
         );
         look.map(|look| (look.theme.name().to_owned(), look.charset()))
     };
-    let plain = Overrides::default();
+    let plain = CommandLineOverrides::default();
     assert_eq!(
         of(&plain, &[]).unwrap(),
         ("light".to_owned(), Charset::Unicode)
@@ -149,24 +168,27 @@ fn the_look_follows_what_was_asked_last() {
         of(&plain, &[("NO_COLOR", "1"), ("LANG", "C")]).unwrap(),
         ("mono".to_owned(), Charset::Ascii)
     );
-    let asked = Overrides {
+    let asked = CommandLineOverrides {
         theme: Some("dark".to_owned()),
         ascii: true,
-        ..Overrides::default()
+        ..CommandLineOverrides::default()
     };
     assert_eq!(
         of(&asked, &[("NO_COLOR", "1")]).unwrap(),
         ("dark".to_owned(), Charset::Ascii)
     );
-    let odd = Overrides {
+    let odd = CommandLineOverrides {
         theme: Some("pink".to_owned()),
-        ..Overrides::default()
+        ..CommandLineOverrides::default()
     };
     assert!(of(&odd, &[]).is_err());
 }
 
 #[test]
 fn secrets_are_not_shown() {
-    let shown = format!("{:?}", resolve(Some("prod"), TWO).unwrap());
+    let shown = format!(
+        "{:?}",
+        resolve_test_settings(Some("prod"), TWO_ENVIRONMENTS_TOML).unwrap()
+    );
     assert!(!shown.contains("hunter2"), "{shown}");
 }

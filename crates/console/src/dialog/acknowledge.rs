@@ -2,88 +2,95 @@
 
 use ratatui::layout::Rect;
 
-use super::form::{Asked, FieldName, Form, TICKET};
+use super::form::{FieldName, Form, LabelledField, TICKET_FIELD};
 use crate::effect::Effect;
-use crate::keys::field::Field;
-use crate::keys::keymap::{Command, GuardCommand, RowCommand};
-use crate::out::Out;
-use crate::ui::widgets::panel::dialog;
+use crate::keys::field::TextInputField;
+use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
+use crate::out::UiRequests;
+use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
-use guard::acknowledgement::{self, Subject};
+use crate::world::ConsoleData;
+use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::action::Request;
 use payments::time::Now;
 
-const FIELDS: &[Asked] = &[
+const ACKNOWLEDGE_FORM_FIELDS: &[LabelledField] = &[
     (
         FieldName::Reason,
         "Reason (why it needs no further action):",
     ),
-    TICKET,
+    TICKET_FIELD,
 ];
 
 #[derive(Debug)]
 pub struct AcknowledgeDialog {
-    subject: Subject,
+    subject: FindingToAcknowledge,
     pub form: Form,
 }
 
-/// Returns the reason why nothing can be acknowledged now. The requirements are those of a note:
-/// `--act`, fresh data and an operator's database user.
-pub fn why_not(world: &World, now: Now) -> Option<String> {
-    world.why_no_plan(Request::Note, now)
+/// Returns the reason why no finding can be acknowledged now. Like adding a note, it requires `--act`, fresh data and
+/// an operator's database user.
+pub fn why_cannot_acknowledge(world: &ConsoleData, now: Now) -> Option<String> {
+    world.action_planning_blocked_reason(Request::Note, now)
 }
 
 impl AcknowledgeDialog {
-    pub fn new(subject: Subject) -> Self {
+    pub fn new(subject: FindingToAcknowledge) -> Self {
         let mut form = Form::default();
-        form.ask(FIELDS);
+        form.show_fields(ACKNOWLEDGE_FORM_FIELDS);
         Self { subject, form }
     }
 
-    pub fn field(&mut self) -> Option<&mut Field> {
-        self.form.focus().map(|name| self.form.field(name))
+    pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
+        self.form
+            .focused_field_name()
+            .map(|name| self.form.field_mut(name))
     }
 
-    pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
+    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
-                return Out::info("Cancelled. Nothing was sent.", now).closing();
+                return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
+                    .with_dialog_closed();
             }
-            Command::Row(RowCommand::Enter) if self.form.focus() == Some(FieldName::Ticket) => {
-                return self.send(world, now);
+            Command::Row(RowCommand::Enter)
+                if self.form.focused_field_name() == Some(FieldName::Ticket) =>
+            {
+                return self.submit_acknowledgement(world, now);
             }
-            Command::Row(RowCommand::Enter) | Command::Guard(GuardCommand::NextField) => {
-                self.form.next_field();
+            Command::Row(RowCommand::Enter) | Command::Guard(PlanDialogCommand::NextField) => {
+                self.form.focus_next_field();
             }
             _ => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    fn send(&mut self, world: &World, now: Now) -> Out {
-        if let Some(why) = why_not(world, now) {
-            return Out::caution(why, now);
+    fn submit_acknowledgement(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+        if let Some(why) = why_cannot_acknowledge(world, now) {
+            return UiRequests::caution_notice(why, now);
         }
         let Some(facts) = &world.facts else {
-            return Out::none();
+            return UiRequests::none();
         };
         let context = &world.setup.context;
-        match acknowledgement::acknowledge(
+        match acknowledgement::acknowledge_finding(
             &self.subject,
             &self.form.operator_input(),
             facts,
             context,
         ) {
-            Ok(checked) => Out::from(Effect::Acknowledge(Box::new(checked))).closing(),
+            Ok(checked) => {
+                UiRequests::from(Effect::Acknowledge(Box::new(checked))).with_dialog_closed()
+            }
             Err(refused) => {
-                self.form.is_accepted(Err(refused), context);
-                Out::none()
+                self.form.apply_validation_result(Err(refused), context);
+                UiRequests::none()
             }
         }
     }
 
-    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let title = Line::new(Role::Heading, "Acknowledge a finding");
         let mut lines = vec![
             Line::plain(self.subject.description.clone()),
@@ -95,6 +102,6 @@ impl AcknowledgeDialog {
             Line::empty(),
         ];
         lines.extend(self.form.lines(&world.setup.context));
-        dialog(canvas, area, &title, Role::Dialog, &lines, 0);
+        draw_dialog_box(canvas, area, &title, Role::Dialog, &lines, 0);
     }
 }

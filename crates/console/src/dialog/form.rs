@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::keys::field::Field;
+use crate::keys::field::TextInputField;
 use crate::ui::{Line, Role};
-use guard::plan::{OperatorInput, Refused, letters};
+use guard::plan::{OperatorInput, StepRefusal, count_alphanumerics};
 use payments::policy::Context;
 
-/// The maximum length in characters of a reason or phrase (`LONGEST_REASON`) and of other fields (`SHORT`).
-pub const LONGEST_REASON: usize = 200;
-const SHORT: usize = 40;
+/// The maximum length in characters of a reason or confirmation phrase (`MAX_REASON_CHARS`) and of other fields
+/// (`MAX_SHORT_FIELD_CHARS`).
+pub const MAX_REASON_CHARS: usize = 200;
+const MAX_SHORT_FIELD_CHARS: usize = 40;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FieldName {
@@ -25,63 +26,69 @@ pub enum FieldName {
 }
 
 /// A field and its label.
-pub type Asked = (FieldName, &'static str);
+pub type LabelledField = (FieldName, &'static str);
 
-pub const REASON: Asked = (FieldName::Reason, "Reason (what you saw, not what you do):");
-pub const TICKET: Asked = (FieldName::Ticket, "Ticket or incident:");
+pub const REASON_FIELD: LabelledField =
+    (FieldName::Reason, "Reason (what you saw, not what you do):");
+pub const TICKET_FIELD: LabelledField = (FieldName::Ticket, "Ticket or incident:");
 
 #[derive(Debug, Default)]
 pub struct Form {
-    /// The fields of the reason step, top to bottom.
-    asked: &'static [Asked],
-    typed: BTreeMap<FieldName, Field>,
+    /// The form fields that are shown when the dialog asks for a reason, top to bottom.
+    asked: &'static [LabelledField],
+    typed: BTreeMap<FieldName, TextInputField>,
     /// The index in `asked` of the field that has the focus.
     at: usize,
     /// The reason why the input was last rejected.
-    trouble: Option<Refused>,
+    trouble: Option<StepRefusal>,
 }
 
 impl Form {
     /// Shows these fields. Text that was typed earlier is kept.
-    pub fn ask(&mut self, asked: &'static [Asked]) {
+    pub fn show_fields(&mut self, asked: &'static [LabelledField]) {
         (self.asked, self.at, self.trouble) = (asked, 0, None);
     }
 
-    pub fn focus(&self) -> Option<FieldName> {
+    pub fn focused_field_name(&self) -> Option<FieldName> {
         self.asked.get(self.at).map(|(name, _)| *name)
     }
 
-    pub fn field(&mut self, name: FieldName) -> &mut Field {
+    pub fn field_mut(&mut self, name: FieldName) -> &mut TextInputField {
         let is_long = matches!(
             name,
             FieldName::Reason | FieldName::Remark | FieldName::Phrase
         );
-        self.typed
-            .entry(name)
-            .or_insert_with(|| Field::new(if is_long { LONGEST_REASON } else { SHORT }))
+        self.typed.entry(name).or_insert_with(|| {
+            TextInputField::new(if is_long {
+                MAX_REASON_CHARS
+            } else {
+                MAX_SHORT_FIELD_CHARS
+            })
+        })
     }
 
-    pub fn set(&mut self, name: FieldName, text: &str) {
-        self.field(name).set(text);
+    pub fn set_field_text(&mut self, name: FieldName, text: &str) {
+        self.field_mut(name).set_text(text);
     }
 
-    pub fn text(&self, name: FieldName) -> &str {
-        self.typed.get(&name).map_or("", Field::text)
+    pub fn field_text(&self, name: FieldName) -> &str {
+        self.typed.get(&name).map_or("", TextInputField::text)
     }
 
     /// The text of a field with its cursor.
-    pub fn shown(&self, name: FieldName) -> String {
-        self.typed
-            .get(&name)
-            .map_or_else(|| Field::default().shown(), Field::shown)
+    pub fn field_text_with_cursor(&self, name: FieldName) -> String {
+        self.typed.get(&name).map_or_else(
+            || TextInputField::default().text_with_cursor(),
+            TextInputField::text_with_cursor,
+        )
     }
 
-    /// Returns the input. A field that is not shown counts as empty, even if it holds text.
+    /// Returns what the operator typed into the form. A field that is not shown counts as empty, even if it holds text.
     pub fn operator_input(&self) -> OperatorInput {
         let is_asked = |name| self.asked.iter().any(|(asked, _)| *asked == name);
         let text = |name| {
             if is_asked(name) {
-                self.text(name).to_owned()
+                self.field_text(name).to_owned()
             } else {
                 String::new()
             }
@@ -91,29 +98,35 @@ impl Form {
             ticket: text(FieldName::Ticket),
             owner: text(FieldName::Owner),
             incident: text(FieldName::Incident),
-            phrase: self.text(FieldName::Phrase).to_owned(),
+            phrase: self.field_text(FieldName::Phrase).to_owned(),
         }
     }
 
-    pub fn next_field(&mut self) {
+    pub fn focus_next_field(&mut self) {
         self.at = (self.at + 1) % self.asked.len().max(1);
     }
 
-    /// Returns `None` in the first field.
-    pub fn previous_field(&mut self) -> Option<()> {
+    /// Moves the focus to the previous field. Returns `None` if the first field has the focus.
+    pub fn focus_previous_field(&mut self) -> Option<()> {
         self.at = self.at.checked_sub(1)?;
         Some(())
     }
 
     /// Records the guard's validation result. After a rejection, the focus moves to the first
     /// invalid field.
-    pub fn is_accepted(&mut self, verdict: Result<(), Refused>, context: &Context) -> bool {
-        let is_wrong = |(name, _): &Asked| match name {
-            FieldName::Reason => letters(self.text(*name)) < context.policy.reason_min,
+    pub fn apply_validation_result(
+        &mut self,
+        verdict: Result<(), StepRefusal>,
+        context: &Context,
+    ) -> bool {
+        let is_wrong = |(name, _): &LabelledField| match name {
+            FieldName::Reason => {
+                count_alphanumerics(self.field_text(*name)) < context.policy.reason_min
+            }
             FieldName::Ticket | FieldName::Incident => !context
                 .policy
                 .ticket_pattern
-                .accepts(self.text(*name).trim()),
+                .accepts(self.field_text(*name).trim()),
             FieldName::Owner | FieldName::Remark | FieldName::Phrase => false,
         };
         self.at = self.asked.iter().position(is_wrong).unwrap_or(self.at);
@@ -124,26 +137,26 @@ impl Form {
     pub fn lines(&self, context: &Context) -> Vec<Line> {
         let mut lines = Vec::new();
         for (place, (name, says)) in self.asked.iter().enumerate() {
-            let text = self.text(*name);
+            let text = self.field_text(*name);
             let (mark, shown) = if place == self.at {
-                ("> ", self.shown(*name))
+                ("> ", self.field_text_with_cursor(*name))
             } else {
                 ("  ", format!("{text:<1}"))
             };
             lines.extend([
                 Line::new(Role::Heading, *says),
-                Line::new(Role::Key, mark).and(Role::Field, shown),
+                Line::new(Role::Key, mark).append_styled(Role::Field, shown),
             ]);
             if *name == FieldName::Reason {
                 let (letters, least, count) = (
-                    letters(text),
+                    count_alphanumerics(text),
                     context.policy.reason_min,
                     text.chars().count(),
                 );
                 lines.push(Line::new(
                     Role::Dim,
                     format!(
-                        "   {letters} letters (at least {least} needed); {count}/{LONGEST_REASON} \
+                        "   {letters} letters (at least {least} needed); {count}/{MAX_REASON_CHARS} \
                      characters"
                     ),
                 ));

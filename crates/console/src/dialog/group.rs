@@ -5,40 +5,43 @@
 
 use std::collections::BTreeMap;
 
-use super::form::{FieldName, TICKET};
-use super::steps::{Phase, Steps, Wish, plan_again};
-use crate::effect::{Effect, GroupTask};
-use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand, TicketCommand};
-use crate::msg::GroupMsg;
-use crate::out::{MarkChange, Open, Out};
-use crate::world::World;
+use super::form::{FieldName, TICKET_FIELD};
+use super::steps::{DialogPhase, DialogWizardState, StopRequest, refusal_needing_new_plan};
+use crate::effect::{BulkPaymentTask, Effect};
+use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand, SupportCaseCommand};
+use crate::msg::BulkTaskResponse;
+use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
+use crate::world::ConsoleData;
 use guard::action::Request;
 use guard::approval::ApprovalRequest;
-use guard::plan::{OperatorInput, Phrase, Refused};
-use guard::saved_plan::{PlanId, Progress, Review, Ruling, SavedPlan, Status, StepReport, Verdict};
+use guard::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
+use guard::saved_plan::{
+    ApprovalReview, ApprovalReviewDecision, ApprovalVerdict, PlanId, PlanStepReport,
+    PlanStepStatus, Progress, SavedPlan,
+};
 use payments::ids::RecordId;
 use payments::time::{Instant, Now, Seconds};
 
 mod awaiting;
 mod view;
 
-use awaiting::{Awaiting, Turn};
+use awaiting::{ApprovalTracker, ApprovalWaitAction};
 
 #[derive(Debug)]
-pub struct Group {
-    job: Job,
+pub struct BulkPlanDialog {
+    job: BulkDialogPurpose,
     /// The confirmation phrase, if there is anything to confirm.
-    phrase: Option<Phrase>,
+    phrase: Option<ConfirmationPhrase>,
     progress: Progress,
-    results: Vec<StepReport>,
-    /// The reason why the run ended before every step had a result.
+    results: Vec<PlanStepReport>,
+    /// The reason why the bulk run ended before every payment had a result.
     failure: Option<String>,
-    /// Present once the operator has confirmed the plan.
-    awaiting: Option<Awaiting>,
+    /// The progress of the plan's approval. It is present once the operator has confirmed the plan.
+    awaiting: Option<ApprovalTracker>,
 }
 
 #[derive(Debug)]
-enum Job {
+enum BulkDialogPurpose {
     Finish {
         ids: Vec<RecordId>,
         plan: Option<Box<SavedPlan>>,
@@ -47,16 +50,16 @@ enum Job {
     },
     Decide {
         id: PlanId,
-        review: Option<Review>,
-        verdict: Verdict,
+        review: Option<ApprovalReview>,
+        verdict: ApprovalVerdict,
     },
 }
 
-impl Group {
-    pub fn planning(ids: Vec<RecordId>) -> Self {
+impl BulkPlanDialog {
+    pub fn for_new_plan(ids: Vec<RecordId>) -> Self {
         let all = ids.len();
         Self::new(
-            Job::Finish {
+            BulkDialogPurpose::Finish {
                 ids,
                 plan: None,
                 gaps: Vec::new(),
@@ -65,18 +68,18 @@ impl Group {
         )
     }
 
-    pub fn reviewing(id: PlanId) -> Self {
+    pub fn for_approval_review(id: PlanId) -> Self {
         Self::new(
-            Job::Decide {
+            BulkDialogPurpose::Decide {
                 id,
                 review: None,
-                verdict: Verdict::Approve,
+                verdict: ApprovalVerdict::Approve,
             },
             0,
         )
     }
 
-    fn new(job: Job, all: usize) -> Self {
+    fn new(job: BulkDialogPurpose, all: usize) -> Self {
         Self {
             job,
             phrase: None,
@@ -87,11 +90,11 @@ impl Group {
         }
     }
 
-    pub(super) fn is_review(&self) -> bool {
-        matches!(self.job, Job::Decide { .. })
+    pub(super) fn is_approval_review(&self) -> bool {
+        matches!(self.job, BulkDialogPurpose::Decide { .. })
     }
 
-    pub(super) fn phrase(&self) -> Option<&Phrase> {
+    pub(super) fn confirmation_phrase(&self) -> Option<&ConfirmationPhrase> {
         self.phrase.as_ref()
     }
 
@@ -101,8 +104,8 @@ impl Group {
 
     fn plan(&self) -> Option<&SavedPlan> {
         match &self.job {
-            Job::Finish { plan, .. } => plan.as_deref(),
-            Job::Decide { .. } => None,
+            BulkDialogPurpose::Finish { plan, .. } => plan.as_deref(),
+            BulkDialogPurpose::Decide { .. } => None,
         }
     }
 
@@ -111,24 +114,27 @@ impl Group {
             .is_some_and(|plan| plan.summary().needing_approval > 0)
     }
 
-    /// Whether the run that is under way only stores requests for approval.
-    pub(super) fn is_requesting(&self) -> bool {
+    /// Whether the bulk run that is under way only stores approval requests.
+    pub(super) fn is_only_requesting_approval(&self) -> bool {
         let all_need_it = |plan: &SavedPlan| plan.summary().needing_approval == plan.steps().len();
-        let is_first_run = self.awaiting.as_ref().is_some_and(|one| !one.has_started());
+        let is_first_run = self
+            .awaiting
+            .as_ref()
+            .is_some_and(|one| !one.has_started_running_plan());
         is_first_run && self.plan().is_some_and(all_need_it)
     }
 
-    /// Whether the last run of this operator's plan has left requests for an approver.
+    /// Whether the last run of this operator's bulk plan has left approval requests waiting for an approver.
     fn awaits_approval(&self) -> bool {
-        !self.is_review()
+        !self.is_approval_review()
             && self
                 .results
                 .iter()
-                .any(|report| report.result.status == Status::AwaitingApproval)
+                .any(|report| report.result.status == PlanStepStatus::AwaitingApproval)
     }
 
-    /// Returns the number of steps with each result so far.
-    pub fn counts(&self) -> BTreeMap<Status, usize> {
+    /// Returns how many of the plan's payments have each result status so far.
+    pub fn counts_by_status(&self) -> BTreeMap<PlanStepStatus, usize> {
         let mut counts = BTreeMap::new();
         for report in &self.results {
             *counts.entry(report.result.status).or_default() += 1;
@@ -136,9 +142,9 @@ impl Group {
         counts
     }
 
-    /// Returns the number of steps with each result, as a sentence.
-    pub fn summary(&self) -> String {
-        let counts = self.counts().into_iter();
+    /// Returns a sentence that says how many of the plan's payments have each result status.
+    pub fn result_summary_text(&self) -> String {
+        let counts = self.counts_by_status().into_iter();
         let mut parts: Vec<String> = counts
             .map(|(status, count)| format!("{count} {}", status.label()))
             .collect();
@@ -149,238 +155,305 @@ impl Group {
         format!("{}.", parts.join(", "))
     }
 
-    /// Handles the keys that are specific to a group. Returns `None` for other keys.
+    /// Handles the keys that are specific to a plan for many payments. Returns `None` for other keys.
     pub(super) fn on_command(
         &mut self,
-        steps: &mut Steps,
-        world: &World,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
         command: Command,
         now: Now,
-    ) -> Option<Out> {
-        let stop = Effect::Group(steps.run, GroupTask::Stop);
+    ) -> Option<UiRequests> {
+        let stop = Effect::Group(steps.run, BulkPaymentTask::Stop);
         Some(match (command, &steps.phase) {
-            (Command::Row(RowCommand::Back), Phase::Preparing) => {
-                Out::info("Cancelled. No payment was changed.", now)
-                    .closing()
-                    .and([stop])
+            (Command::Row(RowCommand::Back), DialogPhase::Preparing) => {
+                UiRequests::info_notice("Cancelled. No payment was changed.", now)
+                    .with_dialog_closed()
+                    .with_effects([stop])
             }
-            (Command::Row(RowCommand::Back), Phase::Acting) if steps.wish == Wish::GoOn => {
-                steps.wish = Wish::Stop;
+            (Command::Row(RowCommand::Back), DialogPhase::Acting)
+                if steps.wish == StopRequest::GoOn =>
+            {
+                steps.wish = StopRequest::Stop;
                 stop.into()
             }
-            (Command::Row(RowCommand::Back), _) if steps.is_over() => {
-                Out::from(Effect::PollNow).closing()
+            (Command::Row(RowCommand::Back), _) if steps.has_ended() => {
+                UiRequests::from(Effect::PollNow).with_dialog_closed()
             }
-            (Command::Row(RowCommand::Back), Phase::Awaiting) => self.withdraw(steps, world, now),
-            (Command::App(AppCommand::Quit), Phase::Awaiting) => Out::info(
+            (Command::Row(RowCommand::Back), DialogPhase::Awaiting) => {
+                self.withdraw_pending_approvals(steps, world, now)
+            }
+            (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => UiRequests::info_notice(
                 "The request stays open. Once it is approved, press F on tab 1 to run the plan.",
                 now,
             )
-            .closing(),
-            (Command::App(AppCommand::Copy), Phase::Awaiting) => {
+            .with_dialog_closed(),
+            (Command::App(AppCommand::Copy), DialogPhase::Awaiting) => {
                 Effect::Copy(self.message_for_approver(world)?).into()
             }
-            (Command::Ticket(TicketCommand::Export), _) => Open::Report.into(),
-            (Command::Guard(GuardCommand::Again), _) => match &self.job {
-                Job::Finish { ids, .. } => {
+            (Command::Ticket(SupportCaseCommand::Export), _) => DialogToOpen::Report.into(),
+            (Command::Guard(PlanDialogCommand::Again), _) => match &self.job {
+                BulkDialogPurpose::Finish { ids, .. } => {
                     let open = ids
                         .iter()
-                        .filter(|id| world.latest_poll.record(id).is_some());
-                    Open::Group(open.cloned().collect()).into()
+                        .filter(|id| world.latest_poll.find_listed_record(id).is_some());
+                    DialogToOpen::Group(open.cloned().collect()).into()
                 }
-                Job::Decide { id, .. } => Open::GroupApproval(id.clone()).into(),
+                BulkDialogPurpose::Decide { id, .. } => {
+                    DialogToOpen::GroupApproval(id.clone()).into()
+                }
             },
-            (Command::Guard(GuardCommand::Approve), Phase::Plan) => {
-                self.begin_decision(Verdict::Approve, steps, world, now)
+            (Command::Guard(PlanDialogCommand::Approve), DialogPhase::Plan) => {
+                self.begin_approval_decision(ApprovalVerdict::Approve, steps, world, now)
             }
-            (Command::Guard(GuardCommand::Refuse), Phase::Plan) => {
-                self.begin_decision(Verdict::Refuse, steps, world, now)
+            (Command::Guard(PlanDialogCommand::Refuse), DialogPhase::Plan) => {
+                self.begin_approval_decision(ApprovalVerdict::Refuse, steps, world, now)
             }
-            (Command::Guard(GuardCommand::PreviousField), Phase::Phrase) if self.is_review() => {
-                steps.go(Phase::Plan);
-                Out::none()
+            (Command::Guard(PlanDialogCommand::PreviousField), DialogPhase::Phrase)
+                if self.is_approval_review() =>
+            {
+                steps.go_to_phase(DialogPhase::Plan);
+                UiRequests::none()
             }
-            (Command::Guard(GuardCommand::TakeBack), Phase::Plan) if self.is_review() => {
-                self.begin_decision(Verdict::Withdraw, steps, world, now)
+            (Command::Guard(PlanDialogCommand::TakeBack), DialogPhase::Plan)
+                if self.is_approval_review() =>
+            {
+                self.begin_approval_decision(ApprovalVerdict::Withdraw, steps, world, now)
             }
-            (Command::Guard(GuardCommand::TakeBack | GuardCommand::BreakGlass), _) => Out::info(
-                "That key applies to a single payment. Close this plan, open the payment and press a.",
-                now,
-            ),
+            (Command::Guard(PlanDialogCommand::TakeBack | PlanDialogCommand::BreakGlass), _) => {
+                UiRequests::info_notice(
+                    "That key applies to a single payment. Close this plan, open the payment and press a.",
+                    now,
+                )
+            }
             _ => return None,
         })
     }
 
-    fn begin_decision(
+    fn begin_approval_decision(
         &mut self,
-        chosen: Verdict,
-        steps: &mut Steps,
-        world: &World,
+        chosen: ApprovalVerdict,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
         now: Now,
-    ) -> Out {
-        let Job::Decide {
+    ) -> UiRequests {
+        let BulkDialogPurpose::Decide {
             review: Some(review),
             verdict,
             ..
         } = &mut self.job
         else {
-            return Out::none();
+            return UiRequests::none();
         };
-        let Some(first) = review.waiting().next() else {
-            return Out::info("No request of this plan is waiting for approval.", now);
+        let Some(first) = review.waiting_requests().next() else {
+            return UiRequests::info_notice(
+                "No request of this plan is waiting for approval.",
+                now,
+            );
         };
-        if is_being_sent(review, world.db_now(now)) {
-            return Out::info("Its author is still sending this plan. Wait a moment.", now);
+        if expects_more_approval_requests(review, world.database_time_for_ages(now)) {
+            return UiRequests::info_notice(
+                "Its author is still sending this plan. Wait a moment.",
+                now,
+            );
         }
         let context = &world.setup.context;
         let own = match chosen {
-            Verdict::Approve | Verdict::Refuse => Ruling::precheck(first, context)
-                .err()
-                .map(|refused| refused.to_string()),
-            Verdict::Withdraw => (!first.is_of(context))
+            ApprovalVerdict::Approve | ApprovalVerdict::Refuse => {
+                ApprovalReviewDecision::check_not_own_request(first, context)
+                    .err()
+                    .map(|refused| refused.to_string())
+            }
+            ApprovalVerdict::Withdraw => (!first.is_from_current_operator(context))
                 .then(|| format!("Only {} can withdraw this request.", first.operator)),
         };
-        if let Some(why) = world.why_not(Request::Resume, now).or(own) {
-            return Out::caution(why, now);
+        if let Some(why) = world.action_blocked_reason(Request::Resume, now).or(own) {
+            return UiRequests::caution_notice(why, now);
         }
         *verdict = chosen;
         match chosen {
-            Verdict::Approve => {
+            ApprovalVerdict::Approve => {
                 // Text that was typed for a refusal must not be logged with the approval.
-                steps.form.ask(&[]);
-                steps.go(Phase::Phrase);
+                steps.form.show_fields(&[]);
+                steps.go_to_phase(DialogPhase::Phrase);
             }
-            Verdict::Refuse => steps.ask(&[(FieldName::Remark, "Why do you refuse? (optional)")]),
-            Verdict::Withdraw => {
-                steps.ask(&[(FieldName::Remark, "Why do you withdraw it? (optional)")]);
+            ApprovalVerdict::Refuse => {
+                steps.show_reason_form(&[(FieldName::Remark, "Why do you refuse? (optional)")]);
+            }
+            ApprovalVerdict::Withdraw => {
+                steps
+                    .show_reason_form(&[(FieldName::Remark, "Why do you withdraw it? (optional)")]);
             }
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Advances from a step that the operator completed.
-    pub(super) fn next(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
+    /// Advances to the next dialog page after the operator has completed the current one.
+    pub(super) fn next(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
         let context = &world.setup.context;
         match (&steps.phase, &self.job) {
-            _ if self.phrase.is_none() => return Open::Nothing.into(),
-            (Phase::Plan, Job::Finish { .. }) => steps.ask(&[
+            _ if self.phrase.is_none() => return DialogToOpen::Nothing.into(),
+            (DialogPhase::Plan, BulkDialogPurpose::Finish { .. }) => steps.show_reason_form(&[
                 (
                     FieldName::Reason,
                     "Reason for all payments (what you saw, not what you do):",
                 ),
-                TICKET,
+                TICKET_FIELD,
             ]),
-            (Phase::Reason, Job::Finish { .. }) => {
-                let verdict =
-                    SavedPlan::accepts_reason(&steps.form.operator_input(), &context.policy);
-                if steps.form.is_accepted(verdict, context) {
-                    steps.go(Phase::Phrase);
+            (DialogPhase::Reason, BulkDialogPurpose::Finish { .. }) => {
+                let verdict = SavedPlan::check_reason_and_ticket(
+                    &steps.form.operator_input(),
+                    &context.policy,
+                );
+                if steps.form.apply_validation_result(verdict, context) {
+                    steps.go_to_phase(DialogPhase::Phrase);
                 }
             }
-            (Phase::Reason | Phase::Phrase, _) if steps.on_screen.can_be_answered(now) => {
-                match self.confirm(steps, world, now) {
-                    Ok(task) => return self.start(steps, task),
-                    Err(refused) => steps.refuse(refused),
+            (DialogPhase::Reason | DialogPhase::Phrase, _)
+                if steps.on_screen.is_visible_long_enough(now) =>
+            {
+                match self.confirm_plan_or_approval(steps, world, now) {
+                    Ok(task) => return self.start_bulk_task(steps, task),
+                    Err(refused) => steps.show_refusal(refused),
                 }
             }
             _ => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    fn start(&mut self, steps: &mut Steps, task: GroupTask) -> Out {
+    fn start_bulk_task(
+        &mut self,
+        steps: &mut DialogWizardState,
+        task: BulkPaymentTask,
+    ) -> UiRequests {
         self.progress = Progress::start(match &task {
-            GroupTask::Decide(ruling) => ruling.requests().len(),
+            BulkPaymentTask::Decide(ruling) => ruling.requests().len(),
             _ => self.plan().map_or(0, |plan| plan.steps().len()),
         });
         self.results.clear();
         self.failure = None;
-        steps.wish = Wish::GoOn;
-        steps.go(Phase::Acting);
+        steps.wish = StopRequest::GoOn;
+        steps.go_to_phase(DialogPhase::Acting);
         Effect::Group(steps.run, task).into()
     }
 
-    fn confirm(&mut self, steps: &Steps, world: &World, now: Now) -> Result<GroupTask, Refused> {
-        if let Some(why) = world.why_not(Request::Resume, now) {
-            return Err(Refused::new(why, "Nothing was sent."));
+    fn confirm_plan_or_approval(
+        &mut self,
+        steps: &DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> Result<BulkPaymentTask, StepRefusal> {
+        if let Some(why) = world.action_blocked_reason(Request::Resume, now) {
+            return Err(StepRefusal::new(why, "Nothing was sent."));
         }
         let (words, context) = (steps.form.operator_input(), &world.setup.context);
         match &self.job {
-            Job::Finish {
+            BulkDialogPurpose::Finish {
                 plan: Some(plan), ..
             } => {
                 let confirmed =
                     SavedPlan::clone(plan).confirm_by_phrase(words.clone(), context, now)?;
-                self.awaiting = Some(Awaiting::new(confirmed.id().clone(), words));
-                Ok(GroupTask::Apply(Box::new(confirmed)))
+                self.awaiting = Some(ApprovalTracker::new(confirmed.id().clone(), words));
+                Ok(BulkPaymentTask::Apply(Box::new(confirmed)))
             }
-            Job::Decide {
+            BulkDialogPurpose::Decide {
                 review: Some(review),
                 verdict,
                 ..
             } => {
                 let ruling = review.clone().decide(*verdict, &words, context)?;
-                Ok(GroupTask::Decide(Box::new(ruling)))
+                Ok(BulkPaymentTask::Decide(Box::new(ruling)))
             }
-            _ => Err(plan_again("There is no plan.")),
+            _ => Err(refusal_needing_new_plan("There is no plan.")),
         }
     }
 
-    /// Withdraws the requests that are still waiting.
-    fn withdraw(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
+    /// Withdraws the plan's approval requests that are still waiting for an approver.
+    fn withdraw_pending_approvals(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
         let Some(review) = self.awaiting.as_ref().and_then(|one| one.review.clone()) else {
-            return Out::info("The requests are still being read. Press Esc again.", now);
+            return UiRequests::info_notice(
+                "The requests are still being read. Press Esc again.",
+                now,
+            );
         };
         let no_reason = OperatorInput::default();
-        match review.decide(Verdict::Withdraw, &no_reason, &world.setup.context) {
+        match review.decide(ApprovalVerdict::Withdraw, &no_reason, &world.setup.context) {
             Ok(ruling) => {
                 self.awaiting = None;
-                self.start(steps, GroupTask::Decide(Box::new(ruling)))
+                self.start_bulk_task(steps, BulkPaymentTask::Decide(Box::new(ruling)))
             }
-            Err(refused) => Out::caution(refused.to_string(), now),
+            Err(refused) => UiRequests::caution_notice(refused.to_string(), now),
         }
     }
 
-    /// Follows the approval of a confirmed plan, and starts its run.
-    pub(super) fn on_poll(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
-        if let (Phase::Plan, Job::Decide { id, review, .. }) = (&steps.phase, &self.job)
-            && review
-                .as_ref()
-                .is_some_and(|one| is_being_sent(one, world.db_now(now)))
+    /// Handles a database poll: follows the approval of a confirmed plan, and starts running the plan once it is
+    /// approved.
+    pub(super) fn on_poll(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        if let (DialogPhase::Plan, BulkDialogPurpose::Decide { id, review, .. }) =
+            (&steps.phase, &self.job)
+            && review.as_ref().is_some_and(|one| {
+                expects_more_approval_requests(one, world.database_time_for_ages(now))
+            })
         {
-            return Effect::Group(steps.run, GroupTask::Review(id.clone())).into();
+            return Effect::Group(steps.run, BulkPaymentTask::Review(id.clone())).into();
         }
         let (
-            Phase::Awaiting,
+            DialogPhase::Awaiting,
             Some(awaiting),
-            Job::Finish {
+            BulkDialogPurpose::Finish {
                 plan: Some(plan), ..
             },
         ) = (&steps.phase, &mut self.awaiting, &self.job)
         else {
-            return Out::none();
+            return UiRequests::none();
         };
-        match awaiting.turn(world.latest_poll.db_now(now)) {
-            Turn::Run if world.why_not(Request::Resume, now).is_none() => {
+        match awaiting.next_action(world.latest_poll.estimated_database_time(now)) {
+            ApprovalWaitAction::Run
+                if world.action_blocked_reason(Request::Resume, now).is_none() =>
+            {
                 let (plan, input) = (SavedPlan::clone(plan), awaiting.input.clone());
-                awaiting.note_start();
+                awaiting.mark_approvals_as_started();
                 match plan.confirm_by_phrase(input, &world.setup.context, now) {
                     Ok(confirmed) => {
-                        return self.start(steps, GroupTask::Apply(Box::new(confirmed)));
+                        return self
+                            .start_bulk_task(steps, BulkPaymentTask::Apply(Box::new(confirmed)));
                     }
-                    Err(refused) => steps.refuse(refused),
+                    Err(refused) => steps.show_refusal(refused),
                 }
             }
-            Turn::End(why) => steps.refuse(Refused::new(why, "Talk to the approver.")),
-            Turn::Run | Turn::Wait => return self.read_requests(steps, world),
+            ApprovalWaitAction::End(why) => {
+                steps.show_refusal(StepRefusal::new(why, "Talk to the approver."));
+            }
+            ApprovalWaitAction::Run | ApprovalWaitAction::Wait => {
+                return self.reread_approval_requests(steps, world);
+            }
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Reads the requests again if the audit log has grown, because each decision is logged.
-    fn read_requests(&mut self, steps: &Steps, world: &World) -> Out {
+    /// Rereads the approval requests if the audit log has grown, because each decision is logged.
+    fn reread_approval_requests(
+        &mut self,
+        steps: &DialogWizardState,
+        world: &ConsoleData,
+    ) -> UiRequests {
         let (Some(awaiting), Some(snapshot)) = (&mut self.awaiting, world.snapshot()) else {
-            return Out::none();
+            return UiRequests::none();
         };
         let newest = snapshot.log.value().and_then(|log| log.first());
         let newest = newest.map(|entry| entry.id);
@@ -392,111 +465,125 @@ impl Group {
         let mut listed = snapshot.approvals.value().into_iter().flatten();
         if let Some(id) = listed
             .find(is_awaited)
-            .and_then(|one| PlanId::in_reason(&one.reason))
+            .and_then(|one| PlanId::parse_from_reason(&one.reason))
         {
             awaiting.id = id;
         }
         if std::mem::replace(&mut awaiting.read_at, newest) == newest && awaiting.review.is_some() {
-            return Out::none();
+            return UiRequests::none();
         }
-        Effect::Group(steps.run, GroupTask::Review(awaiting.id.clone())).into()
+        Effect::Group(steps.run, BulkPaymentTask::Review(awaiting.id.clone())).into()
     }
 
-    /// Handles a response. One that does not belong to the current step is ignored.
-    pub(super) fn on_answer(
+    /// Handles a response from the engine. A response that does not belong to the dialog's current phase is ignored.
+    pub(super) fn on_response(
         &mut self,
-        steps: &mut Steps,
-        world: &World,
-        msg: GroupMsg,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        msg: BulkTaskResponse,
         now: Now,
-    ) -> Out {
+    ) -> UiRequests {
         let context = &world.setup.context;
         match (msg, &steps.phase, &mut self.job) {
-            (GroupMsg::Batch(progress, _), Phase::Preparing, _) => self.progress = progress,
-            (
-                GroupMsg::Planned(made, missing),
-                Phase::Preparing,
-                Job::Finish { plan, gaps, .. },
-            ) => {
-                self.phrase = (!made.steps().is_empty()).then(|| made.phrase(context));
-                (*plan, *gaps) = (Some(made), missing);
-                steps.go(Phase::Plan);
-            }
-            (
-                GroupMsg::Requests(read),
-                Phase::Preparing | Phase::Plan,
-                Job::Decide { review, .. },
-            ) => {
-                self.phrase = read.waiting().next().map(|_| read.phrase(context));
-                *review = Some(read);
-                steps.go(Phase::Plan);
-            }
-            (GroupMsg::Failed(why), Phase::Preparing, _) => steps.refuse(plan_again(why)),
-            (GroupMsg::Batch(progress, results), Phase::Acting, _) => {
+            (BulkTaskResponse::Batch(progress, _), DialogPhase::Preparing, _) => {
                 self.progress = progress;
-                let mark = Some(MarkChange::Remove(resumed(&results)));
+            }
+            (
+                BulkTaskResponse::Planned(made, missing),
+                DialogPhase::Preparing,
+                BulkDialogPurpose::Finish { plan, gaps, .. },
+            ) => {
+                self.phrase = (!made.steps().is_empty()).then(|| made.confirmation_phrase(context));
+                (*plan, *gaps) = (Some(made), missing);
+                steps.go_to_phase(DialogPhase::Plan);
+            }
+            (
+                BulkTaskResponse::Requests(read),
+                DialogPhase::Preparing | DialogPhase::Plan,
+                BulkDialogPurpose::Decide { review, .. },
+            ) => {
+                self.phrase = read
+                    .waiting_requests()
+                    .next()
+                    .map(|_| read.confirmation_phrase(context));
+                *review = Some(read);
+                steps.go_to_phase(DialogPhase::Plan);
+            }
+            (BulkTaskResponse::Failed(why), DialogPhase::Preparing, _) => {
+                steps.show_refusal(refusal_needing_new_plan(why));
+            }
+            (BulkTaskResponse::Batch(progress, results), DialogPhase::Acting, _) => {
+                self.progress = progress;
+                let mark = Some(RecordSelectionChange::Remove(resumed_record_ids(&results)));
                 self.results.extend(results);
-                return Out {
+                return UiRequests {
                     mark,
                     ..Effect::PollNow.into()
                 };
             }
-            (GroupMsg::Failed(why), Phase::Acting, _) => {
+            (BulkTaskResponse::Failed(why), DialogPhase::Acting, _) => {
                 self.failure = Some(why);
-                steps.go(Phase::Result);
+                steps.go_to_phase(DialogPhase::Result);
             }
-            (GroupMsg::Sent(count), Phase::Acting, _) => {
+            (BulkTaskResponse::Sent(count), DialogPhase::Acting, _) => {
                 self.progress.done = self.results.len() + count;
             }
-            (GroupMsg::Ended, Phase::Acting, _) => return self.end_run(steps, world),
-            (GroupMsg::Requests(read), Phase::Awaiting, _) => {
+            (BulkTaskResponse::Ended, DialogPhase::Acting, _) => {
+                return self.show_result_or_await_approval(steps, world);
+            }
+            (BulkTaskResponse::Requests(read), DialogPhase::Awaiting, _) => {
                 if let Some(awaiting) = &mut self.awaiting {
                     awaiting.review = Some(read);
                 }
                 return self.on_poll(steps, world, now);
             }
-            (GroupMsg::Failed(why), Phase::Awaiting, _) => {
+            (BulkTaskResponse::Failed(why), DialogPhase::Awaiting, _) => {
                 if let Some(awaiting) = &mut self.awaiting {
                     awaiting.read_at = None;
                 }
-                return Out::caution(why, now);
+                return UiRequests::caution_notice(why, now);
             }
             _ => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Shows the result, unless the run has left requests for an approver and nothing went wrong.
-    fn end_run(&mut self, steps: &mut Steps, world: &World) -> Out {
-        let counts = self.counts();
-        let has_stopped = steps.wish != Wish::GoOn
-            || counts
-                .keys()
-                .any(|status| status.stops_the_run() || *status == Status::NotAttempted);
+    /// Ends a bulk run and shows the result, unless the run has left approval requests waiting and nothing went wrong.
+    fn show_result_or_await_approval(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+    ) -> UiRequests {
+        let counts = self.counts_by_status();
+        let has_stopped = steps.wish != StopRequest::GoOn
+            || counts.keys().any(|status| {
+                status.stops_plan_execution() || *status == PlanStepStatus::NotAttempted
+            });
         if self.awaiting.is_none() || !self.awaits_approval() || has_stopped {
-            steps.go(Phase::Result);
-            return Out::none();
+            steps.go_to_phase(DialogPhase::Result);
+            return UiRequests::none();
         }
-        steps.go(Phase::Awaiting);
-        self.read_requests(steps, world)
+        steps.go_to_phase(DialogPhase::Awaiting);
+        self.reread_approval_requests(steps, world)
     }
 }
 
-/// Whether more requests of a plan are about to arrive.
-fn is_being_sent(review: &Review, now: Instant) -> bool {
-    const LONGEST_BATCH: Seconds = Seconds(30);
+/// Whether more approval requests of a bulk plan are about to arrive.
+fn expects_more_approval_requests(review: &ApprovalReview, now: Instant) -> bool {
+    const MAX_BATCH_DURATION: Seconds = Seconds(30);
     let newest = review.requests.iter().map(|one| one.at).max();
-    review.missing().is_some() && newest.is_some_and(|at| LONGEST_BATCH.after(at) > now)
+    review.missing_request_count().is_some()
+        && newest.is_some_and(|at| MAX_BATCH_DURATION.after(at) > now)
 }
 
-/// Returns the payments whose step was carried out.
-fn resumed(results: &[StepReport]) -> Vec<RecordId> {
+/// Returns the ids of the payments whose recovery step was carried out.
+fn resumed_record_ids(results: &[PlanStepReport]) -> Vec<RecordId> {
     results
         .iter()
         .filter(|report| {
             matches!(
                 report.result.status,
-                Status::Done | Status::WaitingForService
+                PlanStepStatus::Done | PlanStepStatus::WaitingForService
             )
         })
         .map(|report| report.id.clone())

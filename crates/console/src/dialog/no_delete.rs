@@ -6,69 +6,72 @@
 use ratatui::layout::Rect;
 
 use crate::effect::Effect;
-use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
-use crate::list::moved;
-use crate::out::{Open, Out};
-use crate::ui::widgets::panel::dialog;
+use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, key_label};
+use crate::list::position_after_motion;
+use crate::out::{DialogToOpen, UiRequests};
+use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use guard::action::Request;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// The commands that open the card.
-pub const COMMANDS: &[&str] = &[
+/// The command-line words that open the card that explains why nothing can be deleted.
+pub const DELETE_COMMANDS: &[&str] = &[
     "delete", "del", "rm", "remove", "drop", "purge", "kill", "truncate",
 ];
 
 #[derive(Debug, Clone)]
-pub struct Card {
+pub struct DeleteRefusalDialog {
     /// The record under the cursor, if there is one.
     pub on: Option<RecordId>,
     pub from: usize,
 }
 
-impl Card {
-    pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
+impl DeleteRefusalDialog {
+    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
         match (command, &self.on) {
-            (Command::Ask(request), Some(id)) => Open::Plan(request, id.clone()).into(),
-            (Command::Ask(_), None) => {
-                Out::info("Select a record first. Tabs 2 and 3 list the records.", now).closing()
-            }
-            (Command::Row(RowCommand::Back), _) => Open::Nothing.into(),
-            (Command::App(AppCommand::Copy), on) => {
-                Effect::Copy(Line::text(&lines(world, on.as_ref()))).into()
-            }
+            (Command::Ask(request), Some(id)) => DialogToOpen::Plan(request, id.clone()).into(),
+            (Command::Ask(_), None) => UiRequests::info_notice(
+                "Select a record first. Tabs 2 and 3 list the records.",
+                now,
+            )
+            .with_dialog_closed(),
+            (Command::Row(RowCommand::Back), _) => DialogToOpen::Nothing.into(),
+            (Command::App(AppCommand::Copy), on) => Effect::Copy(Line::join_as_plain_text(
+                &delete_refusal_lines(world, on.as_ref()),
+            ))
+            .into(),
             (Command::Row(RowCommand::Move(motion)), _) => {
-                self.from = moved(self.from, motion, 5, 20);
-                Out::none()
+                self.from = position_after_motion(self.from, motion, 5, 20);
+                UiRequests::none()
             }
-            _ => Out::none(),
+            _ => UiRequests::none(),
         }
     }
 
-    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let title = Line::new(Role::Heading, "Deleting is not possible here");
-        dialog(
+        draw_dialog_box(
             canvas,
             area,
             &title,
             Role::Dialog,
-            &lines(world, self.on.as_ref()),
+            &delete_refusal_lines(world, self.on.as_ref()),
             self.from,
         );
     }
 }
 
-fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
+fn delete_refusal_lines(world: &ConsoleData, on: Option<&RecordId>) -> Vec<Line> {
     let what = on.map_or_else(
         || "You asked to delete.".to_owned(),
         |id| format!("You asked to delete {id}."),
     );
     let mut lines = vec![
-        Line::plain(what).and(Role::Heading, " Nothing happened and nothing was sent."),
+        Line::plain(what).append_styled(Role::Heading, " Nothing happened and nothing was sent."),
         Line::empty(),
-        Line::new(Role::Heading, "Why: ").then(
+        Line::new(Role::Heading, "Why: ").append_plain(
             "the idempotency record prevents a second charge. Without it, the client's next \
              retry can charge the customer again.",
         ),
@@ -103,11 +106,11 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
         (Request::Note, "leave a note on the record"),
         (Request::Escalate, "ask a colleague to take over"),
     ] {
-        let key = label(Scope::NoDelete, Command::Ask(request));
+        let key = key_label(Scope::NoDelete, Command::Ask(request));
         lines.push(
             Line::new(Role::Key, format!(" {key}  "))
-                .and(Role::Heading, format!("{:<23} ", request.title()))
-                .then(says),
+                .append_styled(Role::Heading, format!("{:<23} ", request.title()))
+                .append_plain(says),
         );
     }
     lines.push(Line::empty());

@@ -1,19 +1,19 @@
 //! The plan dialog for one record. It shows the operator's own plan or an approval request.
 
-use super::form::{Asked, FieldName, REASON, TICKET};
-use super::second::{self, PlanGoal, Second};
-use super::steps::{Finished, Phase, Steps, plan_again};
+use super::form::{FieldName, LabelledField, REASON_FIELD, TICKET_FIELD};
+use super::second::{self, DialogApprovalState, PlanDialogIntent};
+use super::steps::{DialogPhase, DialogWizardState, FinishedAction, refusal_needing_new_plan};
 use crate::effect::Effect;
-use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand};
-use crate::msg::Acted;
-use crate::out::{Open, Out};
-use crate::world::World;
-use guard::action::{ConfirmLevel, Request};
-use guard::approval::{ApprovalProgress, ApprovalState, newest_of};
+use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
+use crate::msg::ActionResult;
+use crate::out::{DialogToOpen, UiRequests};
+use crate::world::ConsoleData;
+use guard::action::{ConfirmationLevel, Request};
+use guard::approval::{ApprovalProgress, ApprovalState, newest_own_approval_request};
 use guard::log::Outcome;
-use guard::plan::{Phrase, Plan, Refused, draw};
-use guard::plan_line::{PlanLine, ReadBack};
-use guard::record_facts::RecordFacts;
+use guard::plan::{ConfirmationPhrase, Plan, StepRefusal, make_plan};
+use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::record_facts::RecordWithHistory;
 use payments::ids::{ApprovalId, RecordId, ResumeId};
 use payments::policy::Context;
 use payments::time::{Now, Seconds, age};
@@ -23,225 +23,266 @@ mod result;
 mod view;
 
 /// The interval at which an approval request on screen is reread.
-const REREAD_AFTER: Seconds = Seconds(5);
+const APPROVAL_REREAD_INTERVAL: Seconds = Seconds(5);
 
-type Facts = Result<Box<RecordFacts>, Refused>;
+type RecordReadOrRefusal = Result<Box<RecordWithHistory>, StepRefusal>;
 
-/// Identifies a retry request that was made: the record's newest one after `after`.
+/// Identifies a retry request that was just made: it is the record's newest request with an id greater than `after`.
 #[derive(Debug, Clone, Copy)]
-pub struct RetryRequested {
+pub struct SubmittedRetryRequest {
     pub after: Option<ResumeId>,
 }
 
 #[derive(Debug)]
-pub struct One {
+pub struct SingleRecordDialog {
     pub id: RecordId,
     /// The approval request that is shown, or `None` for the operator's own plan.
     pub(super) answers: Option<ApprovalId>,
-    way: PlanGoal,
-    pub(super) second: Second,
-    /// The plan, until it is armed.
+    way: PlanDialogIntent,
+    pub(super) second: DialogApprovalState,
+    /// The plan. It is kept until the final check turns it into an action.
     pub(super) plan: Option<Plan>,
     /// The planned changes, kept for the result page.
     promises: Vec<PlanLine>,
-    pub(super) finished: Option<Finished>,
+    pub(super) finished: Option<FinishedAction>,
 }
 
-impl One {
+impl SingleRecordDialog {
     pub fn new(id: RecordId, answers: Option<ApprovalId>) -> Self {
         Self {
             id,
             answers,
-            way: PlanGoal::Act,
-            second: Second::Nobody,
+            way: PlanDialogIntent::Act,
+            second: DialogApprovalState::Nobody,
             plan: None,
             promises: vec![],
             finished: None,
         }
     }
 
-    /// The retry or decision that was left to the service, if the plan promised one and had this outcome.
-    pub fn requested_retry(&self, outcome: &Outcome) -> Option<RetryRequested> {
+    /// Returns the retry request or resume decision that was left to the payment service, if the plan included one and
+    /// `outcome` is a success.
+    pub fn submitted_retry_request(&self, outcome: &Outcome) -> Option<SubmittedRetryRequest> {
         self.promises
             .iter()
             .find_map(|promise| match (promise, outcome) {
                 (
                     PlanLine::RetryRequested { newest } | PlanLine::Decided { newest, .. },
                     Outcome::Done { .. },
-                ) => Some(RetryRequested { after: *newest }),
+                ) => Some(SubmittedRetryRequest { after: *newest }),
                 _ => None,
             })
     }
 
     /// Returns the record whose retry request the result page tracks.
-    pub fn followed(&self) -> Option<&RecordId> {
-        self.requested_retry(&self.finished.as_ref()?.outcome)
+    pub fn record_with_tracked_retry(&self) -> Option<&RecordId> {
+        self.submitted_retry_request(&self.finished.as_ref()?.outcome)
             .map(|_| &self.id)
     }
 
-    pub(super) fn phrase(&self) -> Option<&Phrase> {
+    pub(super) fn confirmation_phrase(&self) -> Option<&ConfirmationPhrase> {
         self.plan
             .as_ref()
-            .map(Plan::phrase)
-            .or_else(|| self.second.phrase())
+            .map(Plan::confirmation_phrase)
+            .or_else(|| self.second.approval_phrase())
     }
 
     /// Whether this dialog can change a payment. Requesting, giving or awaiting approval cannot.
-    pub(super) fn writes(&self, steps: &Steps) -> bool {
-        let waits = steps.phase == Phase::Plan && self.second.way_on() != Some(PlanGoal::Act);
-        matches!(self.way, PlanGoal::Act | PlanGoal::BreakGlass) && !waits
+    pub(super) fn can_change_payment(&self, steps: &DialogWizardState) -> bool {
+        let waits = steps.phase == DialogPhase::Plan
+            && self.second.intent_of_enter_key() != Some(PlanDialogIntent::Act);
+        matches!(
+            self.way,
+            PlanDialogIntent::Act | PlanDialogIntent::BreakGlass
+        ) && !waits
     }
 
-    fn level(&self) -> ConfirmLevel {
+    fn required_confirmation_level(&self) -> ConfirmationLevel {
         self.plan
             .as_ref()
-            .map_or(ConfirmLevel::Phrase, |plan| plan.change().ladder())
+            .map_or(ConfirmationLevel::Phrase, |plan| {
+                plan.change().required_confirmation()
+            })
     }
 
-    /// Goes to the first step towards a goal.
-    fn head_for(&mut self, steps: &mut Steps, way: PlanGoal) {
-        const INCIDENT: Asked = (
+    /// Sets the operator's goal, such as approving or refusing, and goes to the first step of that goal.
+    fn start_form_for_goal(&mut self, steps: &mut DialogWizardState, way: PlanDialogIntent) {
+        const INCIDENT_FIELD: LabelledField = (
             FieldName::Incident,
             "Incident that cannot wait for approval:",
         );
         self.way = way;
-        steps.ask(match (way, steps.request, self.level()) {
-            (PlanGoal::Approve, ..) => &[],
-            (PlanGoal::BreakGlass, ..) => &[INCIDENT, REASON, TICKET],
-            (PlanGoal::Refuse, ..) => &[(
-                FieldName::Remark,
-                "Reason for refusing (optional; the requester sees it):",
-            )],
-            (PlanGoal::TakeBack, ..) => {
-                &[(FieldName::Remark, "Reason for withdrawing (optional):")]
-            }
-            (_, Request::Escalate, _) => &[
-                (
-                    FieldName::Owner,
-                    "Escalate to (leave empty to let anyone claim it):",
-                ),
-                REASON,
-            ],
-            (_, Request::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
-            (.., ConfirmLevel::Phrase) => &[REASON, TICKET],
-            (.., ConfirmLevel::Reason | ConfirmLevel::PlanLine) => &[REASON],
-        });
-        if way == PlanGoal::Approve {
-            steps.go(Phase::Phrase);
+        steps.show_reason_form(
+            match (way, steps.request, self.required_confirmation_level()) {
+                (PlanDialogIntent::Approve, ..) => &[],
+                (PlanDialogIntent::BreakGlass, ..) => &[INCIDENT_FIELD, REASON_FIELD, TICKET_FIELD],
+                (PlanDialogIntent::Refuse, ..) => &[(
+                    FieldName::Remark,
+                    "Reason for refusing (optional; the requester sees it):",
+                )],
+                (PlanDialogIntent::TakeBack, ..) => {
+                    &[(FieldName::Remark, "Reason for withdrawing (optional):")]
+                }
+                (_, Request::Escalate, _) => &[
+                    (
+                        FieldName::Owner,
+                        "Escalate to (leave empty to let anyone claim it):",
+                    ),
+                    REASON_FIELD,
+                ],
+                (_, Request::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
+                (.., ConfirmationLevel::Phrase) => &[REASON_FIELD, TICKET_FIELD],
+                (.., ConfirmationLevel::Reason | ConfirmationLevel::PlanLine) => &[REASON_FIELD],
+            },
+        );
+        if way == PlanDialogIntent::Approve {
+            steps.go_to_phase(DialogPhase::Phrase);
         }
     }
 
     /// Handles the keys that are specific to one record. Returns `None` for other keys.
     pub(super) fn on_command(
         &mut self,
-        steps: &mut Steps,
-        world: &World,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
         command: Command,
         now: Now,
-    ) -> Option<Out> {
+    ) -> Option<UiRequests> {
         let id = self.id.clone();
         Some(match (command, self.answers) {
-            (Command::Row(RowCommand::Back), Some(_)) if steps.phase == Phase::Plan => {
-                Open::Nothing.into()
+            (Command::Row(RowCommand::Back), Some(_)) if steps.phase == DialogPhase::Plan => {
+                DialogToOpen::Nothing.into()
             }
-            (Command::Row(RowCommand::Back), Some(_)) if steps.is_over() => {
-                Out::from(Effect::Open(id)).closing()
+            (Command::Row(RowCommand::Back), Some(_)) if steps.has_ended() => {
+                UiRequests::from(Effect::Open(id)).with_dialog_closed()
             }
-            (Command::Row(RowCommand::Back), None) if steps.is_over() => {
-                Out::from(Open::Before(id.clone())).and([Effect::Open(id)])
+            (Command::Row(RowCommand::Back), None) if steps.has_ended() => {
+                UiRequests::from(DialogToOpen::Before(id.clone())).with_effects([Effect::Open(id)])
             }
-            (Command::Guard(GuardCommand::Again), Some(number)) => {
-                Open::Approval(id, number).into()
+            (Command::Guard(PlanDialogCommand::Again), Some(number)) => {
+                DialogToOpen::Approval(id, number).into()
             }
-            (Command::Guard(GuardCommand::Again), None) => Open::Plan(steps.request, id).into(),
-            (Command::Guard(GuardCommand::PreviousField), _) if self.way == PlanGoal::Approve => {
-                steps.go(Phase::Plan);
-                Out::none()
+            (Command::Guard(PlanDialogCommand::Again), None) => {
+                DialogToOpen::Plan(steps.request, id).into()
             }
-            (Command::Row(RowCommand::LookUp), Some(_)) => Open::LookUp(vec![id]).into(),
-            (Command::App(AppCommand::Actions), _) => Open::Menu(id).into(),
-            (Command::Guard(turn), _)
-                if steps.phase == Phase::Plan && steps.on_screen.can_be_answered(now) =>
+            (Command::Guard(PlanDialogCommand::PreviousField), _)
+                if self.way == PlanDialogIntent::Approve =>
             {
-                self.turn(steps, world, turn, now)
+                steps.go_to_phase(DialogPhase::Plan);
+                UiRequests::none()
+            }
+            (Command::Row(RowCommand::LookUp), Some(_)) => DialogToOpen::LookUp(vec![id]).into(),
+            (Command::App(AppCommand::Actions), _) => DialogToOpen::Menu(id).into(),
+            (Command::Guard(turn), _)
+                if steps.phase == DialogPhase::Plan
+                    && steps.on_screen.is_visible_long_enough(now) =>
+            {
+                self.on_approval_choice_key(steps, world, turn, now)
             }
             _ => return None,
         })
     }
 
-    /// Handles a key that switches to another goal. It opens a page and sends nothing.
-    fn turn(&mut self, steps: &mut Steps, world: &World, command: GuardCommand, now: Now) -> Out {
+    /// Handles a key that changes the operator's goal, such as withdrawing a request or acting without approval. It
+    /// opens a page and sends nothing.
+    fn on_approval_choice_key(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        command: PlanDialogCommand,
+        now: Now,
+    ) -> UiRequests {
         let to = match (&self.second, command, &self.plan) {
-            (Second::Own(ApprovalProgress::Waits(request)), GuardCommand::TakeBack, _) => {
-                return Open::Approval(self.id.clone(), request.number).into();
+            (
+                DialogApprovalState::Own(ApprovalProgress::Waits(request)),
+                PlanDialogCommand::TakeBack,
+                _,
+            ) => {
+                return DialogToOpen::Approval(self.id.clone(), request.number).into();
             }
             (
-                Second::Own(ApprovalProgress::Waits(request)),
-                GuardCommand::BreakGlass,
+                DialogApprovalState::Own(ApprovalProgress::Waits(request)),
+                PlanDialogCommand::BreakGlass,
                 Some(plan),
             ) => plan
-                .may_break_glass(request, world.latest_poll.db_now(now))
-                .map(|()| PlanGoal::BreakGlass),
-            (Second::Reading(can), GuardCommand::Approve, _) => {
-                can.yes.clone().map(|_| PlanGoal::Approve)
+                .check_break_glass_allowed(request, world.latest_poll.estimated_database_time(now))
+                .map(|()| PlanDialogIntent::BreakGlass),
+            (DialogApprovalState::Reading(can), PlanDialogCommand::Approve, _) => {
+                can.yes.clone().map(|_| PlanDialogIntent::Approve)
             }
-            (Second::Reading(can), GuardCommand::Refuse, _) => {
-                can.no.clone().map_or(Ok(PlanGoal::Refuse), Err)
+            (DialogApprovalState::Reading(can), PlanDialogCommand::Refuse, _) => {
+                can.no.clone().map_or(Ok(PlanDialogIntent::Refuse), Err)
             }
-            (Second::Reading(can), GuardCommand::TakeBack, _) => {
-                can.back.clone().map_or(Ok(PlanGoal::TakeBack), Err)
+            (DialogApprovalState::Reading(can), PlanDialogCommand::TakeBack, _) => {
+                can.back.clone().map_or(Ok(PlanDialogIntent::TakeBack), Err)
             }
-            _ => Err(Refused::new(
+            _ => Err(StepRefusal::new(
                 "This plan has no pending approval request.",
                 "Press Enter for the next step.",
             )),
         };
-        match (to, world.why_not(Request::Resume, now)) {
-            (Err(refused), _) => return Out::caution(refused.to_string(), now),
-            (Ok(_), Some(why)) => return Out::caution(why, now),
-            (Ok(way), None) => self.head_for(steps, way),
+        match (to, world.action_blocked_reason(Request::Resume, now)) {
+            (Err(refused), _) => return UiRequests::caution_notice(refused.to_string(), now),
+            (Ok(_), Some(why)) => return UiRequests::caution_notice(why, now),
+            (Ok(way), None) => self.start_form_for_goal(steps, way),
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Advances from a step that the operator completed.
-    pub(super) fn next(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
+    /// Advances to the next dialog page after the operator has completed the current one.
+    pub(super) fn next(
+        &mut self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
         let context = &world.setup.context;
-        if steps.phase == Phase::Reason
+        if steps.phase == DialogPhase::Reason
             && !steps
                 .form
-                .is_accepted(self.accepts(steps, context), context)
+                .apply_validation_result(self.validate_form_input(steps, context), context)
         {
-            return Out::none();
+            return UiRequests::none();
         }
-        match (&steps.phase, self.way, self.level()) {
-            (Phase::Plan, _, ConfirmLevel::Reason | ConfirmLevel::Phrase) => {
-                match self.second.way_on() {
-                    Some(way) => self.head_for(steps, way),
+        match (&steps.phase, self.way, self.required_confirmation_level()) {
+            (DialogPhase::Plan, _, ConfirmationLevel::Reason | ConfirmationLevel::Phrase) => {
+                match self.second.intent_of_enter_key() {
+                    Some(way) => self.start_form_for_goal(steps, way),
                     None => {
-                        return Out::info(
+                        return UiRequests::info_notice(
                             "This plan is waiting for approval (see tab 8). Nothing was sent.",
                             now,
                         )
-                        .closing();
+                        .with_dialog_closed();
                     }
                 }
             }
-            (Phase::Reason, PlanGoal::Ask, _) => steps.go(Phase::Send),
-            (Phase::Reason, PlanGoal::Act | PlanGoal::BreakGlass, ConfirmLevel::Phrase) => {
-                steps.go(Phase::Phrase);
+            (DialogPhase::Reason, PlanDialogIntent::Ask, _) => steps.go_to_phase(DialogPhase::Send),
+            (
+                DialogPhase::Reason,
+                PlanDialogIntent::Act | PlanDialogIntent::BreakGlass,
+                ConfirmationLevel::Phrase,
+            ) => {
+                steps.go_to_phase(DialogPhase::Phrase);
             }
-            _ if steps.on_screen.can_be_answered(now) => return self.check(steps, world, now),
+            _ if steps.on_screen.is_visible_long_enough(now) => {
+                return self.reread_record_before_sending(steps, world, now);
+            }
             _ => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    fn accepts(&self, steps: &Steps, Context { policy, .. }: &Context) -> Result<(), Refused> {
+    fn validate_form_input(
+        &self,
+        steps: &DialogWizardState,
+        Context { policy, .. }: &Context,
+    ) -> Result<(), StepRefusal> {
         let input = steps.form.operator_input();
-        if self.way == PlanGoal::BreakGlass && !policy.ticket_pattern.accepts(input.incident.trim())
+        if self.way == PlanDialogIntent::BreakGlass
+            && !policy.ticket_pattern.accepts(input.incident.trim())
         {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "That is not a valid incident or ticket id.",
                 "Type an id such as INC-2291.",
             ));
@@ -249,138 +290,166 @@ impl One {
         // Refusing or withdrawing a request has no plan, and so needs no reason.
         self.plan
             .iter()
-            .try_for_each(|plan| plan.accepts_reason(&input, policy))
+            .try_for_each(|plan| plan.check_reason_and_ticket(&input, policy))
     }
 
     /// Rereads the record. This is the last step before anything is sent.
-    fn check(&self, steps: &mut Steps, world: &World, now: Now) -> Out {
-        if let Some(why) = world.why_not(steps.request, now) {
-            return Out::caution(why, now);
+    fn reread_record_before_sending(
+        &self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
+        if let Some(why) = world.action_blocked_reason(steps.request, now) {
+            return UiRequests::caution_notice(why, now);
         }
-        steps.go(Phase::Checking);
+        steps.go_to_phase(DialogPhase::Checking);
         Effect::Check(steps.run, self.id.clone()).into()
     }
 
-    pub(super) fn prepared(
+    pub(super) fn on_record_read(
         &mut self,
-        steps: &mut Steps,
-        world: &World,
-        facts: Facts,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        facts: RecordReadOrRefusal,
         now: Now,
-    ) -> Out {
-        match facts.and_then(|facts| self.draw_up(steps, &facts, world, now)) {
-            Err(refused) => steps.refuse(refused),
+    ) -> UiRequests {
+        match facts.and_then(|facts| self.build_plan_or_approval_review(steps, &facts, world, now))
+        {
+            Err(refused) => steps.show_refusal(refused),
             // A request that is reread keeps its scroll position.
-            Ok(()) if self.answers.is_some() && steps.phase == Phase::Plan => {}
-            Ok(()) => steps.go(Phase::Plan),
+            Ok(()) if self.answers.is_some() && steps.phase == DialogPhase::Plan => {}
+            Ok(()) => steps.go_to_phase(DialogPhase::Plan),
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    fn draw_up(
+    fn build_plan_or_approval_review(
         &mut self,
-        steps: &mut Steps,
-        facts: &RecordFacts,
-        world: &World,
+        steps: &mut DialogWizardState,
+        facts: &RecordWithHistory,
+        world: &ConsoleData,
         now: Now,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), StepRefusal> {
         let context = &world.setup.context;
         if let Some(number) = self.answers {
-            self.second = Second::Reading(Box::new(second::reading(number, facts, context)?));
+            self.second = DialogApprovalState::Reading(Box::new(second::build_approval_review(
+                number, facts, context,
+            )?));
             return Ok(());
         }
-        if let Some(last) = newest_of(facts, context).filter(|_| steps.request == Request::Resume) {
-            self.second = Second::Last(Box::new(last.clone()));
+        if let Some(last) =
+            newest_own_approval_request(facts, context).filter(|_| steps.request == Request::Resume)
+        {
+            self.second = DialogApprovalState::Last(Box::new(last.clone()));
         }
-        let plan = draw(steps.request, facts, context, now)?;
-        let progress = plan.standing(facts, context);
+        let plan = make_plan(steps.request, facts, context, now)?;
+        let progress = plan.approval_status(facts, context);
         if let ApprovalProgress::Approved(request) = &progress {
             // Prefill the approved reason and ticket. They can still be edited.
-            steps.form.set(FieldName::Reason, &request.reason);
-            steps.form.set(
+            steps
+                .form
+                .set_field_text(FieldName::Reason, &request.reason);
+            steps.form.set_field_text(
                 FieldName::Ticket,
                 request.ticket.as_deref().unwrap_or_default(),
             );
         }
-        (self.promises, self.second, self.plan) =
-            (plan.promises().to_vec(), Second::Own(progress), Some(plan));
+        (self.promises, self.second, self.plan) = (
+            plan.planned_effects().to_vec(),
+            DialogApprovalState::Own(progress),
+            Some(plan),
+        );
         Ok(())
     }
 
-    pub(super) fn checked(
+    pub(super) fn on_reread_before_sending(
         &mut self,
-        steps: &mut Steps,
-        world: &World,
-        facts: Facts,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        facts: RecordReadOrRefusal,
         now: Now,
-    ) -> Out {
-        let armed = facts.and_then(|facts| self.arm(steps, &facts, &world.setup.context, now));
-        steps.go(armed
-            .as_ref()
-            .map_or_else(|refused| Phase::Refused(refused.clone()), |_| Phase::Acting));
-        Out::none().and(armed)
+    ) -> UiRequests {
+        let armed = facts.and_then(|facts| {
+            self.run_final_safety_check(steps, &facts, &world.setup.context, now)
+        });
+        steps.go_to_phase(armed.as_ref().map_or_else(
+            |refused| DialogPhase::Refused(refused.clone()),
+            |_| DialogPhase::Acting,
+        ));
+        UiRequests::none().with_effects(armed)
     }
 
-    /// Runs the final check on freshly read facts. The plan is consumed whether or not it passes.
-    fn arm(
+    /// Runs the guard's final check on the freshly reread record. The plan is consumed whether or not it passes.
+    fn run_final_safety_check(
         &mut self,
-        steps: &Steps,
-        facts: &RecordFacts,
+        steps: &DialogWizardState,
+        facts: &RecordWithHistory,
         context: &Context,
         now: Now,
-    ) -> Result<Effect, Refused> {
+    ) -> Result<Effect, StepRefusal> {
         let input = &steps.form.operator_input();
         let action = match (self.answers, self.plan.take()) {
             (Some(number), _) => {
-                let (action, promises) = second::answer(self.way, number, facts, input, context)?;
+                let (action, promises) =
+                    second::check_approval_decision(self.way, number, facts, input, context)?;
                 self.promises = promises;
                 action
             }
-            (None, None) => return Err(plan_again("There is no plan.")),
-            (None, Some(plan)) if self.way == PlanGoal::Ask => {
-                self.promises = plan.request_effects(facts);
-                plan.ask(facts, input, context, now)?
+            (None, None) => return Err(refusal_needing_new_plan("There is no plan.")),
+            (None, Some(plan)) if self.way == PlanDialogIntent::Ask => {
+                self.promises = plan.approval_request_effects(facts);
+                plan.request_approval(facts, input, context, now)?
             }
             (None, Some(plan)) if steps.request == Request::Withdraw => {
-                plan.take_back(facts, input, context, now)?
+                plan.into_retry_withdrawal(facts, input, context, now)?
             }
             (None, Some(plan)) => {
                 return Ok(Effect::Act(
                     steps.run,
-                    Box::new(plan.arm(facts, input, context, now)?),
+                    Box::new(plan.authorise(facts, input, context, now)?),
                 ));
             }
         };
         Ok(Effect::ApprovalAction(steps.run, Box::new(action)))
     }
 
-    pub(super) fn acted(&mut self, steps: &mut Steps, acted: Acted) -> Out {
+    pub(super) fn on_action_result(
+        &mut self,
+        steps: &mut DialogWizardState,
+        acted: ActionResult,
+    ) -> UiRequests {
         let describe = |promise: &PlanLine| match &acted.after {
-            Ok(Some(after)) => promise.read_back(after),
-            Ok(None) | Err(_) => ReadBack::NotKnown("not verified".to_owned()),
+            Ok(Some(after)) => promise.verify_effect(after),
+            Ok(None) | Err(_) => EffectCheckResult::NotKnown("not verified".to_owned()),
         };
         let read_back = self
             .promises
             .iter()
-            .map(|promise| (promise.asked(), describe(promise)))
+            .map(|promise| (promise.description(), describe(promise)))
             .collect();
-        steps.go(Phase::Result);
-        Out::from(Effect::PollNow).and(
+        steps.go_to_phase(DialogPhase::Result);
+        UiRequests::from(Effect::PollNow).with_effects(
             self.finished
-                .insert(Finished::new(acted, read_back))
-                .ask_log(steps.run),
+                .insert(FinishedAction::new(acted, read_back))
+                .audit_log_read_effect(steps.run),
         )
     }
 
-    /// Stops the dialog if the request was decided in the meantime, and refreshes a request that is
+    /// Stops the dialog if its approval request was decided in the meantime, and refreshes an approval request that is
     /// on screen.
-    pub(super) fn on_poll(&self, steps: &mut Steps, world: &World, now: Now) -> Out {
+    pub(super) fn on_poll(
+        &self,
+        steps: &mut DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> UiRequests {
         let waited = self
             .second
-            .request()
+            .approval_request()
             .filter(|request| request.state == ApprovalState::Waiting);
         let Some(number) = waited.map(|request| request.number) else {
-            return Out::none();
+            return UiRequests::none();
         };
         let mut listed = world
             .snapshot()
@@ -389,23 +458,22 @@ impl One {
             .flatten();
         let answered =
             listed.find(|one| one.number == number && one.state != ApprovalState::Waiting);
-        let is_old = world
-            .records
-            .get(&self.id)
-            .is_none_or(|read| age(read.at, world.db_now(now)) > REREAD_AFTER);
+        let is_old = world.records.get(&self.id).is_none_or(|read| {
+            age(read.at, world.database_time_for_ages(now)) > APPROVAL_REREAD_INTERVAL
+        });
         match (&steps.phase, answered) {
-            (Phase::Plan, _) if answered.is_some() || (is_old && self.answers.is_some()) => {
+            (DialogPhase::Plan, _) if answered.is_some() || (is_old && self.answers.is_some()) => {
                 Effect::Prepare(steps.run, self.id.clone()).into()
             }
-            (Phase::Reason | Phase::Phrase, Some(answered)) => {
+            (DialogPhase::Reason | DialogPhase::Phrase, Some(answered)) => {
                 let why = format!("{number}: {}.", answered.outcome_text());
-                steps.refuse(Refused::new(
+                steps.show_refusal(StepRefusal::new(
                     why.clone(),
                     "Nothing was sent. Press n to reload the request.",
                 ));
-                Out::caution(why, now)
+                UiRequests::caution_notice(why, now)
             }
-            _ => Out::none(),
+            _ => UiRequests::none(),
         }
     }
 }

@@ -6,235 +6,292 @@
 use ratatui::layout::Rect;
 
 use super::form::FieldName;
-use super::group::Group;
-use super::one::One;
-use super::steps::{Finished, Phase, Steps, Wish, plan_again};
-use crate::effect::{Effect, Run};
-use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand, Scope};
-use crate::list::moved;
-use crate::msg::{GuardMsg, Read};
-use crate::out::Out;
-use crate::ui::layout::top;
-use crate::ui::widgets::panel::dialog;
+use super::group::BulkPlanDialog;
+use super::one::SingleRecordDialog;
+use super::steps::{
+    DialogPhase, DialogWizardState, FinishedAction, StopRequest, refusal_needing_new_plan,
+};
+use crate::effect::{DialogRunNumber, Effect};
+use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand, Scope};
+use crate::list::position_after_motion;
+use crate::msg::{PlanDialogResponse, RecordReadResult};
+use crate::out::UiRequests;
+use crate::ui::layout::split_top;
+use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use guard::log::Outcome;
-use guard::plan::{Phrase, Plan, Refused};
-use guard::record_facts::RecordFacts;
+use guard::plan::{ConfirmationPhrase, Plan, StepRefusal};
+use guard::record_facts::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Now;
 
 /// The maximum width of a page, in columns.
-const WIDTH: u16 = 100;
+const MAX_PAGE_WIDTH: u16 = 100;
 
 #[derive(Debug)]
 pub struct PlanDialog {
-    pub steps: Steps,
-    pub subject: Subject,
+    pub steps: DialogWizardState,
+    pub subject: SingleOrBulkDialog,
 }
 
 #[derive(Debug)]
-pub enum Subject {
-    One(Box<One>),
-    Group(Box<Group>),
+pub enum SingleOrBulkDialog {
+    One(Box<SingleRecordDialog>),
+    Group(Box<BulkPlanDialog>),
 }
 
 impl PlanDialog {
-    pub fn scope(&self) -> Scope {
+    pub fn key_binding_scope(&self) -> Scope {
         match (&self.steps.phase, &self.subject) {
-            (Phase::Plan, Subject::One(one)) if one.answers.is_some() => Scope::Asked,
-            (Phase::Plan, Subject::Group(group)) if group.is_review() => Scope::PlanAsked,
-            (Phase::Plan, _) => Scope::Plan,
-            (Phase::Send, _) => Scope::Send,
-            (Phase::Reason, _) if self.steps.focus() == Some(FieldName::Remark) => Scope::Answer,
-            (Phase::Reason, _) => Scope::Reason,
-            (Phase::Phrase, _) => Scope::Phrase,
-            (Phase::Acting, _) if self.steps.wish == Wish::Leave => Scope::Leaving,
-            (Phase::Acting, Subject::Group(_)) => Scope::Batches,
-            (Phase::Awaiting, _) => Scope::Awaiting,
-            (Phase::Preparing | Phase::Checking | Phase::Acting, _) => Scope::Waiting,
-            (Phase::Result | Phase::Refused(_), Subject::Group(_)) => Scope::PlanResult,
-            (Phase::Result | Phase::Refused(_), Subject::One(_)) => Scope::Result,
+            (DialogPhase::Plan, SingleOrBulkDialog::One(one)) if one.answers.is_some() => {
+                Scope::Asked
+            }
+            (DialogPhase::Plan, SingleOrBulkDialog::Group(group)) if group.is_approval_review() => {
+                Scope::PlanAsked
+            }
+            (DialogPhase::Plan, _) => Scope::Plan,
+            (DialogPhase::Send, _) => Scope::Send,
+            (DialogPhase::Reason, _)
+                if self.steps.focused_field_name() == Some(FieldName::Remark) =>
+            {
+                Scope::Answer
+            }
+            (DialogPhase::Reason, _) => Scope::Reason,
+            (DialogPhase::Phrase, _) => Scope::Phrase,
+            (DialogPhase::Acting, _) if self.steps.wish == StopRequest::Leave => Scope::Leaving,
+            (DialogPhase::Acting, SingleOrBulkDialog::Group(_)) => Scope::Batches,
+            (DialogPhase::Awaiting, _) => Scope::Awaiting,
+            (DialogPhase::Preparing | DialogPhase::Checking | DialogPhase::Acting, _) => {
+                Scope::Waiting
+            }
+            (DialogPhase::Result | DialogPhase::Refused(_), SingleOrBulkDialog::Group(_)) => {
+                Scope::PlanResult
+            }
+            (DialogPhase::Result | DialogPhase::Refused(_), SingleOrBulkDialog::One(_)) => {
+                Scope::Result
+            }
         }
     }
 
-    pub fn one(&self) -> Option<&One> {
-        if let Subject::One(one) = &self.subject {
+    pub fn single_record_dialog(&self) -> Option<&SingleRecordDialog> {
+        if let SingleOrBulkDialog::One(one) = &self.subject {
             Some(one)
         } else {
             None
         }
     }
 
-    pub fn group(&self) -> Option<&Group> {
-        if let Subject::Group(group) = &self.subject {
+    pub fn bulk_plan_dialog(&self) -> Option<&BulkPlanDialog> {
+        if let SingleOrBulkDialog::Group(group) = &self.subject {
             Some(group)
         } else {
             None
         }
     }
 
-    /// Returns the run of a group whose batches are being sent.
-    pub fn running_group(&self) -> Option<Run> {
-        self.group()
-            .filter(|_| self.steps.phase == Phase::Acting)
+    /// Returns the dialog's run number while the batches of a bulk action are being sent.
+    pub fn active_bulk_run_number(&self) -> Option<DialogRunNumber> {
+        self.bulk_plan_dialog()
+            .filter(|_| self.steps.phase == DialogPhase::Acting)
             .map(|_| self.steps.run)
     }
 
     /// Returns the plan for one record, until it is confirmed.
-    pub fn open_plan(&self) -> Option<&Plan> {
-        self.one()?.plan.as_ref().filter(|_| self.steps.is_open())
+    pub fn unconfirmed_plan(&self) -> Option<&Plan> {
+        self.single_record_dialog()?
+            .plan
+            .as_ref()
+            .filter(|_| self.steps.is_awaiting_confirmation())
     }
 
     /// Returns the confirmation phrase.
-    pub fn phrase(&self) -> Option<&Phrase> {
+    pub fn confirmation_phrase(&self) -> Option<&ConfirmationPhrase> {
         match &self.subject {
-            Subject::One(one) => one.phrase(),
-            Subject::Group(group) => group.phrase(),
+            SingleOrBulkDialog::One(one) => one.confirmation_phrase(),
+            SingleOrBulkDialog::Group(group) => group.confirmation_phrase(),
         }
     }
 
     /// Returns the record whose action was sent and has no response yet.
-    pub fn sent(&self) -> Option<&RecordId> {
+    pub fn record_in_flight(&self) -> Option<&RecordId> {
         match &self.subject {
-            _ if self.steps.phase != Phase::Acting => None,
-            Subject::One(one) => Some(&one.id),
-            Subject::Group(_) => None,
+            _ if self.steps.phase != DialogPhase::Acting => None,
+            SingleOrBulkDialog::One(one) => Some(&one.id),
+            SingleOrBulkDialog::Group(_) => None,
         }
     }
 
     /// Whether a change is being planned or made right now.
-    pub fn writes(&self) -> bool {
-        let is_planned = !self.steps.is_over()
-            && !matches!(self.steps.phase, Phase::Preparing | Phase::Awaiting);
+    pub fn is_change_in_progress(&self) -> bool {
+        let is_planned = !self.steps.has_ended()
+            && !matches!(
+                self.steps.phase,
+                DialogPhase::Preparing | DialogPhase::Awaiting
+            );
         let changes = match &self.subject {
-            Subject::One(one) => one.writes(&self.steps),
-            Subject::Group(group) => group.phrase().is_some(),
+            SingleOrBulkDialog::One(one) => one.can_change_payment(&self.steps),
+            SingleOrBulkDialog::Group(group) => group.confirmation_phrase().is_some(),
         };
         is_planned && changes
     }
 
-    /// Returns the effect that reads the approval request on screen again, after a look-up for it.
-    pub fn reread_request(&self) -> Option<Effect> {
-        let one = self.one().filter(|one| one.answers.is_some())?;
-        (self.steps.phase == Phase::Plan).then(|| Effect::Prepare(self.steps.run, one.id.clone()))
+    /// Returns the effect that rereads the approval request on screen, after a provider look-up for its record.
+    pub fn reread_approval_request(&self) -> Option<Effect> {
+        let one = self
+            .single_record_dialog()
+            .filter(|one| one.answers.is_some())?;
+        (self.steps.phase == DialogPhase::Plan)
+            .then(|| Effect::Prepare(self.steps.run, one.id.clone()))
     }
 
-    /// Returns the result for one record, if its outcome is unknown.
-    fn unknown(&mut self) -> Option<&mut Finished> {
+    /// Returns the result of the action on a single record, if its outcome is unknown.
+    fn result_with_unknown_outcome(&mut self) -> Option<&mut FinishedAction> {
         let last = match &mut self.subject {
-            Subject::One(one) => one.finished.as_mut(),
-            Subject::Group(_) => None,
+            SingleOrBulkDialog::One(one) => one.finished.as_mut(),
+            SingleOrBulkDialog::Group(_) => None,
         };
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
 
-    pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
+    pub fn on_command(&mut self, world: &ConsoleData, command: Command, now: Now) -> UiRequests {
         let own = match &mut self.subject {
-            Subject::One(one) => one.on_command(&mut self.steps, world, command, now),
-            Subject::Group(group) => group.on_command(&mut self.steps, world, command, now),
+            SingleOrBulkDialog::One(one) => one.on_command(&mut self.steps, world, command, now),
+            SingleOrBulkDialog::Group(group) => {
+                group.on_command(&mut self.steps, world, command, now)
+            }
         };
         if let Some(out) = own {
             return out;
         }
         let steps = &mut self.steps;
         match (command, &steps.phase) {
-            (Command::Row(RowCommand::Enter), _) => return self.enter(world, now),
-            (Command::Row(RowCommand::Back), Phase::Acting) => {
-                steps.wish = if steps.wish == Wish::Leave {
-                    Wish::Stop
+            (Command::Row(RowCommand::Enter), _) => return self.on_enter_key(world, now),
+            (Command::Row(RowCommand::Back), DialogPhase::Acting) => {
+                steps.wish = if steps.wish == StopRequest::Leave {
+                    StopRequest::Stop
                 } else {
-                    Wish::Leave
+                    StopRequest::Leave
                 };
             }
             (Command::Row(RowCommand::Back), _) => {
-                return Out::info("Cancelled. Nothing was sent.", now).closing();
+                return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
+                    .with_dialog_closed();
             }
             (Command::Row(RowCommand::Move(motion)), _) => {
                 // In a narrow window a line may take two rows.
-                let last = self.page(world, WIDTH.into(), now).len() * 2;
-                self.steps.from = moved(self.steps.from, motion, 10, last);
+                let last = self
+                    .current_page_lines(world, MAX_PAGE_WIDTH.into(), now)
+                    .len()
+                    * 2;
+                self.steps.from = position_after_motion(self.steps.from, motion, 10, last);
             }
             (Command::App(AppCommand::Copy), _) => {
-                return Effect::Copy(Line::text(&self.page(world, WIDTH.into(), now))).into();
+                return Effect::Copy(Line::join_as_plain_text(&self.current_page_lines(
+                    world,
+                    MAX_PAGE_WIDTH.into(),
+                    now,
+                )))
+                .into();
             }
-            (Command::Guard(GuardCommand::NextField), _) => steps.form.next_field(),
-            (Command::Guard(GuardCommand::PreviousField), Phase::Phrase | Phase::Send) => {
-                steps.go(Phase::Reason);
+            (Command::Guard(PlanDialogCommand::NextField), _) => steps.form.focus_next_field(),
+            (
+                Command::Guard(PlanDialogCommand::PreviousField),
+                DialogPhase::Phrase | DialogPhase::Send,
+            ) => {
+                steps.go_to_phase(DialogPhase::Reason);
             }
-            (Command::Guard(GuardCommand::PreviousField), Phase::Reason) => {
+            (Command::Guard(PlanDialogCommand::PreviousField), DialogPhase::Reason) => {
                 steps
                     .form
-                    .previous_field()
-                    .unwrap_or_else(|| steps.go(Phase::Plan));
+                    .focus_previous_field()
+                    .unwrap_or_else(|| steps.go_to_phase(DialogPhase::Plan));
             }
-            (Command::Guard(GuardCommand::ReadBack), Phase::Result) => return self.read_back(now),
-            (Command::Guard(GuardCommand::LeaveAnyway), _) => return Effect::Quit.into(),
+            (Command::Guard(PlanDialogCommand::ReadBack), DialogPhase::Result) => {
+                return self.check_outcome_in_audit_log(now);
+            }
+            (Command::Guard(PlanDialogCommand::LeaveAnyway), _) => return Effect::Quit.into(),
             _ => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Handles Enter. It never confirms a step that was not shown yet, or a phrase that does not
+    /// Handles Enter. It never confirms a dialog page that was not shown yet, or a confirmation phrase that does not
     /// match.
-    fn enter(&mut self, world: &World, now: Now) -> Out {
-        self.expire(world, now);
-        let is_seen = self.steps.on_screen.can_be_answered(now);
-        let is_typed = self
-            .phrase()
-            .is_some_and(|phrase| phrase.is(self.steps.form.text(FieldName::Phrase)));
+    fn on_enter_key(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+        self.refuse_if_expired(world, now);
+        let is_seen = self.steps.on_screen.is_visible_long_enough(now);
+        let is_typed = self.confirmation_phrase().is_some_and(|phrase| {
+            phrase.matches_input(self.steps.form.field_text(FieldName::Phrase))
+        });
         let goes_on = match self.steps.phase {
-            Phase::Plan | Phase::Send => is_seen,
+            DialogPhase::Plan | DialogPhase::Send => is_seen,
             // If the reason is the last step, `One::next` checks that it was shown.
-            Phase::Reason => true,
-            Phase::Phrase => is_seen && is_typed,
+            DialogPhase::Reason => true,
+            DialogPhase::Phrase => is_seen && is_typed,
             _ => false,
         };
         match &mut self.subject {
-            _ if !goes_on => Out::none(),
-            Subject::One(one) => one.next(&mut self.steps, world, now),
-            Subject::Group(group) => group.next(&mut self.steps, world, now),
+            _ if !goes_on => UiRequests::none(),
+            SingleOrBulkDialog::One(one) => one.next(&mut self.steps, world, now),
+            SingleOrBulkDialog::Group(group) => group.next(&mut self.steps, world, now),
         }
     }
 
-    fn read_back(&mut self, now: Now) -> Out {
+    fn check_outcome_in_audit_log(&mut self, now: Now) -> UiRequests {
         let run = self.steps.run;
-        match self.unknown().map(|finished| finished.ask_log(run)) {
+        match self
+            .result_with_unknown_outcome()
+            .map(|finished| finished.audit_log_read_effect(run))
+        {
             Some(Some(effect)) => effect.into(),
-            Some(None) => Out::info(
+            Some(None) => UiRequests::info_notice(
                 "The audit log does not show the start of this action, so there is nothing \
                  to check. See tab 8.",
                 now,
             ),
-            None => Out::info(
+            None => UiRequests::info_notice(
                 "The outcome is already known and is shown on this page.",
                 now,
             ),
         }
     }
 
-    /// Handles a response for this run. A response that does not belong to the current step is
+    /// Handles a response for this dialog's run. A response that does not belong to the dialog's current phase is
     /// ignored.
-    pub fn on_answer(&mut self, world: &World, msg: GuardMsg, now: Now) -> Out {
+    pub fn on_response(
+        &mut self,
+        world: &ConsoleData,
+        msg: PlanDialogResponse,
+        now: Now,
+    ) -> UiRequests {
         let steps = &mut self.steps;
         let off = world
-            .why_not(steps.request, now)
-            .map(|why| Refused::new(why, "Nothing was sent."));
-        let checked = |read| off.map_or_else(|| facts(read), Err);
+            .action_blocked_reason(steps.request, now)
+            .map(|why| StepRefusal::new(why, "Nothing was sent."));
+        let checked = |read| off.map_or_else(|| reread_record_or_refusal(read), Err);
         match (msg, &steps.phase, &mut self.subject) {
             // The plan page may be refreshed, but a later step never returns to it.
-            (GuardMsg::Prepared(read), Phase::Preparing | Phase::Plan, Subject::One(one)) => {
-                one.prepared(steps, world, facts(read), now)
+            (
+                PlanDialogResponse::Prepared(read),
+                DialogPhase::Preparing | DialogPhase::Plan,
+                SingleOrBulkDialog::One(one),
+            ) => one.on_record_read(steps, world, reread_record_or_refusal(read), now),
+            (
+                PlanDialogResponse::Checked(read),
+                DialogPhase::Checking,
+                SingleOrBulkDialog::One(one),
+            ) => one.on_reread_before_sending(steps, world, checked(read), now),
+            (
+                PlanDialogResponse::Acted(acted),
+                DialogPhase::Acting,
+                SingleOrBulkDialog::One(one),
+            ) => one.on_action_result(steps, *acted),
+            (PlanDialogResponse::Group(msg), _, SingleOrBulkDialog::Group(group)) => {
+                group.on_response(steps, world, msg, now)
             }
-            (GuardMsg::Checked(read), Phase::Checking, Subject::One(one)) => {
-                one.checked(steps, world, checked(read), now)
-            }
-            (GuardMsg::Acted(acted), Phase::Acting, Subject::One(one)) => one.acted(steps, *acted),
-            (GuardMsg::Group(msg), _, Subject::Group(group)) => {
-                group.on_answer(steps, world, msg, now)
-            }
-            (GuardMsg::ReadBack(read), ..) => {
-                if let Some(finished) = self.unknown() {
+            (PlanDialogResponse::ReadBack(read), ..) => {
+                if let Some(finished) = self.result_with_unknown_outcome() {
                     finished.log = Some(match read {
                         Ok(Some(entry)) => Ok(*entry),
                         Ok(None) => {
@@ -243,28 +300,32 @@ impl PlanDialog {
                         Err(error) => Err(format!("The audit log could not be read: {error}.")),
                     });
                 }
-                Out::none()
+                UiRequests::none()
             }
-            _ => Out::none(),
+            _ => UiRequests::none(),
         }
     }
 
-    /// Refuses a plan or request as soon as it expires on screen, without waiting for Enter.
-    pub fn expire(&mut self, world: &World, now: Now) {
+    /// Refuses a plan or approval request as soon as it expires on screen, without waiting for Enter.
+    pub fn refuse_if_expired(&mut self, world: &ConsoleData, now: Now) {
         // The database's clock keeps running while the snapshot is stale.
-        let over = self
-            .one()
-            .and_then(|one| one.second.over(world.latest_poll.db_now(now)));
-        let is_group_expired =
-            self.steps.is_open() && self.group().is_some_and(|group| group.is_expired(now));
+        let over = self.single_record_dialog().and_then(|one| {
+            one.second
+                .expiry_message(world.latest_poll.estimated_database_time(now))
+        });
+        let is_group_expired = self.steps.is_awaiting_confirmation()
+            && self
+                .bulk_plan_dialog()
+                .is_some_and(|group| group.is_expired(now));
         if is_group_expired
             || self
-                .open_plan()
+                .unconfirmed_plan()
                 .is_some_and(|plan| now.0 > plan.expires_at())
         {
-            self.steps.refuse(plan_again(guard::plan::EXPIRED));
-        } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
-            self.steps.refuse(Refused::new(
+            self.steps
+                .show_refusal(refusal_needing_new_plan(guard::plan::PLAN_EXPIRED_MESSAGE));
+        } else if let Some(why) = over.filter(|_| self.steps.is_awaiting_confirmation()) {
+            self.steps.show_refusal(StepRefusal::new(
                 why,
                 "Nothing was sent. Press n to reload the request.",
             ));
@@ -272,39 +333,42 @@ impl PlanDialog {
     }
 
     /// Handles a poll. A plan is refused if its record has a new version.
-    pub fn on_poll(&mut self, world: &World, now: Now) -> Out {
-        let changed = self.open_plan().map(Plan::record).and_then(|planned| {
-            let seen = world
-                .latest_poll
-                .record(&planned.id)
-                .filter(|seen| seen.version != planned.version)?;
-            Some(format!(
-                "The record changed while the plan was open (version {} -> {}).",
-                planned.version.short(),
-                seen.version.short()
-            ))
-        });
+    pub fn on_poll(&mut self, world: &ConsoleData, now: Now) -> UiRequests {
+        let changed = self
+            .unconfirmed_plan()
+            .map(Plan::record)
+            .and_then(|planned| {
+                let seen = world
+                    .latest_poll
+                    .find_listed_record(&planned.id)
+                    .filter(|seen| seen.version != planned.version)?;
+                Some(format!(
+                    "The record changed while the plan was open (version {} -> {}).",
+                    planned.version.short_version_hash(),
+                    seen.version.short_version_hash()
+                ))
+            });
         match (changed, &mut self.subject) {
             (Some(why), _) => {
-                self.steps.refuse(plan_again(&why));
-                Out::caution(format!("{why} The plan is refused."), now)
+                self.steps.show_refusal(refusal_needing_new_plan(&why));
+                UiRequests::caution_notice(format!("{why} The plan is refused."), now)
             }
-            (None, Subject::One(one)) => one.on_poll(&mut self.steps, world, now),
-            (None, Subject::Group(group)) => group.on_poll(&mut self.steps, world, now),
+            (None, SingleOrBulkDialog::One(one)) => one.on_poll(&mut self.steps, world, now),
+            (None, SingleOrBulkDialog::Group(group)) => group.on_poll(&mut self.steps, world, now),
         }
     }
 
-    /// Returns the page of the current step. This is also the text that is copied.
-    fn page(&self, world: &World, width: usize, now: Now) -> Vec<Line> {
+    /// Returns the lines of the dialog's current page. This is also the text that is copied.
+    fn current_page_lines(&self, world: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
         let mut lines = Vec::new();
-        if let Phase::Refused(Refused { why, way_out }) = &self.steps.phase {
+        if let DialogPhase::Refused(StepRefusal { why, way_out }) = &self.steps.phase {
             let sent = if way_out.contains("Nothing was sent") {
                 ""
             } else {
                 "Nothing was sent. "
             };
             lines.extend([
-                Line::new(Role::Caution, " ! REFUSED. ").then(why),
+                Line::new(Role::Caution, " ! REFUSED. ").append_plain(why),
                 Line::empty(),
             ]);
             lines.push(Line::plain(format!("   {way_out}")));
@@ -314,16 +378,16 @@ impl PlanDialog {
             ));
         }
         lines.extend(match &self.subject {
-            Subject::One(one) => one.page(&self.steps, world, width, now),
-            Subject::Group(group) => group.page(&self.steps, world, now),
+            SingleOrBulkDialog::One(one) => one.current_page_lines(&self.steps, world, width, now),
+            SingleOrBulkDialog::Group(group) => group.page(&self.steps, world, now),
         });
         lines
     }
 
-    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (title, frame, names) = match &self.subject {
-            Subject::One(one) => one.outline(world, self.steps.request),
-            Subject::Group(group) => group.outline(),
+            SingleOrBulkDialog::One(one) => one.title_and_step_names(world, self.steps.request),
+            SingleOrBulkDialog::Group(group) => group.outline(),
         };
         let loud = if frame == Role::Dialog {
             Role::Heading
@@ -332,32 +396,49 @@ impl PlanDialog {
         };
         let title = Line::new(
             loud,
-            format!("{title} on {}", world.setup.context.environment.badge()),
+            format!(
+                "{title} on {}",
+                world.setup.context.environment.banner_text()
+            ),
         );
-        let (head, rest) = top(area, 1);
-        canvas.line(head, &self.step_names(names));
-        let width = usize::from(rest.width.min(WIDTH).saturating_sub(4));
-        let mut lines = self.page(world, width, now);
+        let (head, rest) = split_top(area, 1);
+        canvas.draw_line(head, &self.step_indicator_line(names));
+        let width = usize::from(rest.width.min(MAX_PAGE_WIDTH).saturating_sub(4));
+        let mut lines = self.current_page_lines(world, width, now);
         if let Some(one) = self
-            .one()
+            .single_record_dialog()
             .filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
         {
             // The frame truncates the title, but the record's id must be readable in full.
             lines.insert(
                 0,
-                Line::new(Role::Heading, "RECORD ").then(one.id.to_string()),
+                Line::new(Role::Heading, "RECORD ").append_plain(one.id.to_string()),
             );
         }
-        dialog(canvas, rest, &title, frame, &lines, self.steps.from);
+        draw_dialog_box(canvas, rest, &title, frame, &lines, self.steps.from);
     }
 
-    fn step_names(&self, names: &[&str]) -> Line {
+    fn step_indicator_line(&self, names: &[&str]) -> Line {
         let here = match self.steps.phase {
-            Phase::Preparing | Phase::Plan => 1,
-            Phase::Reason => 2,
-            Phase::Acting if self.group().is_some_and(Group::is_requesting) => 4,
-            Phase::Phrase if self.group().is_some_and(Group::needs_approval) => 3,
-            Phase::Send | Phase::Phrase | Phase::Awaiting => names.len().saturating_sub(1),
+            DialogPhase::Preparing | DialogPhase::Plan => 1,
+            DialogPhase::Reason => 2,
+            DialogPhase::Acting
+                if self
+                    .bulk_plan_dialog()
+                    .is_some_and(BulkPlanDialog::is_only_requesting_approval) =>
+            {
+                4
+            }
+            DialogPhase::Phrase
+                if self
+                    .bulk_plan_dialog()
+                    .is_some_and(BulkPlanDialog::needs_approval) =>
+            {
+                3
+            }
+            DialogPhase::Send | DialogPhase::Phrase | DialogPhase::Awaiting => {
+                names.len().saturating_sub(1)
+            }
             _ => names.len(),
         };
         names
@@ -369,16 +450,18 @@ impl PlanDialog {
                 } else {
                     (Role::Dim, "", "")
                 };
-                line.and(role, format!("{open}{nth} {name}{close}"))
-                    .then("  ")
+                line.append_styled(role, format!("{open}{nth} {name}{close}"))
+                    .append_plain("  ")
             })
     }
 }
 
 /// Returns the reread record, or the reason why the plan cannot continue.
-fn facts(read: Read) -> Result<Box<RecordFacts>, Refused> {
+fn reread_record_or_refusal(read: RecordReadResult) -> Result<Box<RecordWithHistory>, StepRefusal> {
     let gone = "Nothing was sent. Escalate this: someone removed the record, so a retry may charge \
      again.";
-    read.map_err(|error| plan_again(format!("The record could not be read: {error}.")))?
-        .ok_or_else(|| Refused::new("The record no longer exists.", gone))
+    read.map_err(|error| {
+        refusal_needing_new_plan(format!("The record could not be read: {error}."))
+    })?
+    .ok_or_else(|| StepRefusal::new("The record no longer exists.", gone))
 }

@@ -3,54 +3,54 @@
 use ratatui::layout::Rect;
 
 use crate::effect::Effect;
-use crate::keys::field::Field;
-use crate::keys::keymap::{AppCommand, Command, KEYMAP, RowCommand, Scope, labels};
-use crate::list::moved;
-use crate::out::{Open, Out};
-use crate::tab::Name;
-use crate::ui::widgets::panel::dialog;
+use crate::keys::field::TextInputField;
+use crate::keys::keymap::{AppCommand, Command, KEYMAP, RowCommand, Scope, binding_key_labels};
+use crate::list::position_after_motion;
+use crate::out::{DialogToOpen, UiRequests};
+use crate::tab::ScreenInfo;
+use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::team::Seat;
-use crate::world::{SecondOperator, World};
-use payments::text::page::{Kind, Page};
-use payments::text::safe_value;
-use triage::candidates::Candidate;
+use crate::world::team::ConsoleUserRole;
+use crate::world::{ConsoleData, DemoApproverConsole};
+use payments::text::page::{ExportDocument, ExportLineKind};
+use payments::text::safe_truncated_text;
+use triage::candidates::PaymentSearchMatch;
 
 #[derive(Debug, Clone)]
-pub struct Reader {
+pub struct ReadOnlyPage {
     title: String,
     lines: Vec<Line>,
     from: usize,
     /// The text that `y` copies instead of the page.
     copied: Option<String>,
     /// Only lines that contain this text are shown.
-    search: Field,
-    /// `Scope::Line` while the search is typed.
+    search: TextInputField,
+    /// The scope of the active key bindings. It is `Scope::Line` while the search text is being typed.
     scope: Scope,
 }
 
-impl Reader {
+impl ReadOnlyPage {
     pub fn new(title: impl Into<String>, lines: Vec<Line>) -> Self {
         Self {
             title: title.into(),
             lines,
             from: 0,
             copied: None,
-            search: Field::new(40),
+            search: TextInputField::new(40),
             scope: Scope::Reader,
         }
     }
 
-    pub fn scope(&self) -> Scope {
+    pub fn key_binding_scope(&self) -> Scope {
         self.scope
     }
 
-    pub fn field(&mut self) -> Option<&mut Field> {
+    pub fn focused_search_field(&mut self) -> Option<&mut TextInputField> {
         (self.scope == Scope::Line).then_some(&mut self.search)
     }
 
     /// Returns the lines that match the search, each under its heading.
-    fn shown(&self) -> Vec<Line> {
+    fn matching_lines(&self) -> Vec<Line> {
         let wanted = self.search.text().to_lowercase();
         let (mut shown, mut heading) = (Vec::new(), None);
         for line in &self.lines {
@@ -78,15 +78,15 @@ impl Reader {
         }
     }
 
-    pub fn on_command(&mut self, world: &World, command: Command) -> Out {
+    pub fn on_command(&mut self, world: &ConsoleData, command: Command) -> UiRequests {
         match command {
             Command::Row(RowCommand::Move(motion)) => {
                 let page = usize::from(world.size.1.saturating_sub(6));
-                self.from = moved(
+                self.from = position_after_motion(
                     self.from,
                     motion,
                     page,
-                    self.shown().len().saturating_sub(1),
+                    self.matching_lines().len().saturating_sub(1),
                 );
             }
             Command::App(AppCommand::Filter) => (self.scope, self.from) = (Scope::Line, 0),
@@ -94,43 +94,43 @@ impl Reader {
             Command::Row(RowCommand::Back)
                 if self.scope == Scope::Line || !self.search.text().is_empty() =>
             {
-                self.search.set("");
+                self.search.set_text("");
                 self.scope = Scope::Reader;
             }
-            Command::Row(RowCommand::Back) => return Open::Nothing.into(),
+            Command::Row(RowCommand::Back) => return DialogToOpen::Nothing.into(),
             Command::App(AppCommand::Copy) => {
                 return Effect::Copy(
                     self.copied
                         .clone()
-                        .unwrap_or_else(|| Line::text(&self.lines)),
+                        .unwrap_or_else(|| Line::join_as_plain_text(&self.lines)),
                 )
                 .into();
             }
             _ => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    pub fn view(&self, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, canvas: &mut Canvas<'_>, area: Rect) {
         let search = if self.scope == Scope::Line {
-            self.search.shown()
+            self.search.text_with_cursor()
         } else {
             self.search.text().to_owned()
         };
         let title = Line::new(Role::Heading, &self.title)
-            .and(Role::Key, if search.is_empty() { "" } else { "  /" });
-        dialog(
+            .append_styled(Role::Key, if search.is_empty() { "" } else { "  /" });
+        draw_dialog_box(
             canvas,
             area,
-            &title.and(Role::Field, search),
+            &title.append_styled(Role::Field, search),
             Role::Dim,
-            &self.shown(),
+            &self.matching_lines(),
             self.from,
         );
     }
 }
 
-const ON_CALL_KEYS: &[(&str, &str)] = &[
+const ON_CALL_KEY_HELP: &[(&str, &str)] = &[
     ("1", "Overview: what is wrong, and the next step"),
     ("j k", "Move down and up; the arrow keys work too"),
     ("Enter", "Open the selected line"),
@@ -143,7 +143,7 @@ const ON_CALL_KEYS: &[(&str, &str)] = &[
     ("q", "Quit"),
 ];
 
-const SUPPORT_KEYS: &[(&str, &str)] = &[
+const SUPPORT_STAFF_KEY_HELP: &[(&str, &str)] = &[
     ("/", "Search for a customer's payment"),
     ("j k", "Move down and up; the arrow keys work too"),
     ("Enter", "Open the selected line"),
@@ -154,37 +154,41 @@ const SUPPORT_KEYS: &[(&str, &str)] = &[
     ("Esc", "Go back"),
 ];
 
-/// Builds the help page. The main keys come first, and then those of the active scopes.
-pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, &str)]) -> Reader {
+/// Builds the help page. The main keys come first, and then the keys of the active key binding scopes.
+pub fn help_page(
+    world: &ConsoleData,
+    here: &[Scope],
+    screens: &[ScreenInfo],
+    commands: &[(&str, &str)],
+) -> ReadOnlyPage {
     let mut order = here.to_vec();
     order.extend(Scope::ALL.iter().filter(|s| !here.contains(s)));
     let mut lines = vec![
         Line::plain("Signs: ")
-            .and(Role::Critical, "!! act now")
-            .then("   ")
-            .and(Role::Caution, " ! act soon")
-            .then("   ")
-            .and(Role::Unknown, " ? not known")
-            .then("   ")
-            .and(Role::Good, "ok checked and good"),
+            .append_styled(Role::Critical, "!! act now")
+            .append_plain("   ")
+            .append_styled(Role::Caution, " ! act soon")
+            .append_plain("   ")
+            .append_styled(Role::Unknown, " ? not known")
+            .append_plain("   ")
+            .append_styled(Role::Good, "ok checked and good"),
         Line::plain("Nothing can be deleted here, and no single key changes a payment."),
     ];
     let mut part = |title: &str, mark: &str, rows: Vec<(String, &str)>| {
         if !rows.is_empty() {
             lines.extend([
                 Line::empty(),
-                Line::new(Role::Heading, title).and(Role::Dim, mark),
+                Line::new(Role::Heading, title).append_styled(Role::Dim, mark),
             ]);
-            lines.extend(
-                rows.into_iter()
-                    .map(|(keys, says)| Line::new(Role::Key, format!("  {keys:<16} ")).then(says)),
-            );
+            lines.extend(rows.into_iter().map(|(keys, says)| {
+                Line::new(Role::Key, format!("  {keys:<16} ")).append_plain(says)
+            }));
         }
     };
     let seat = world.setup.team.seat;
     let main_keys = match seat {
-        Seat::OnCall => ON_CALL_KEYS,
-        Seat::Support => SUPPORT_KEYS,
+        ConsoleUserRole::OnCall => ON_CALL_KEY_HELP,
+        ConsoleUserRole::Support => SUPPORT_STAFF_KEY_HELP,
     };
     let main_keys = main_keys
         .iter()
@@ -204,7 +208,7 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
     for scope in order {
         let bindings = KEYMAP
             .iter()
-            .filter(|binding| binding.scope == scope && seat.allows(binding.command));
+            .filter(|binding| binding.scope == scope && seat.allows_command(binding.command));
         let mark = if here.contains(&scope) {
             "  (active here)"
         } else {
@@ -214,11 +218,11 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
             scope.title(),
             mark,
             bindings
-                .map(|binding| (labels(binding), binding.says))
+                .map(|binding| (binding_key_labels(binding), binding.says))
                 .collect(),
         );
     }
-    if seat.allows(Command::App(AppCommand::CommandLine)) {
+    if seat.allows_command(Command::App(AppCommand::CommandLine)) {
         part(
             "Screens",
             "",
@@ -236,11 +240,11 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
                 .collect(),
         );
     }
-    Reader::new("Help", lines)
+    ReadOnlyPage::new("Help", lines)
 }
 
 /// Builds the page that shows the SQL queries of a screen.
-pub fn sql(world: &World, screen: &str, queries: &[&str]) -> Reader {
+pub fn sql_queries_page(world: &ConsoleData, screen: &str, queries: &[&str]) -> ReadOnlyPage {
     let mut lines = vec![
         Line::new(
             Role::Dim,
@@ -259,28 +263,27 @@ pub fn sql(world: &World, screen: &str, queries: &[&str]) -> Reader {
         }
         for (name, text) in texts {
             lines.push(Line::new(Role::Heading, name.clone()));
-            lines.extend(
-                text.lines()
-                    .map(|line| Line::plain(safe_value(&line.replace('\t', "  ")).into_owned())),
-            );
+            lines.extend(text.lines().map(|line| {
+                Line::plain(safe_truncated_text(&line.replace('\t', "  ")).into_owned())
+            }));
             lines.push(Line::empty());
         }
     }
-    Reader::new(format!("SQL behind {screen}"), lines)
+    ReadOnlyPage::new(format!("SQL behind {screen}"), lines)
 }
 
 /// Builds the page that explains how to open a demo's approver console, or returns why there is
 /// none.
-pub fn second(world: &World) -> Result<Reader, &'static str> {
+pub fn demo_approver_page(world: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
     let command = match &world.setup.second {
-        SecondOperator::Free(command) => command,
-        SecondOperator::None => {
+        DemoApproverConsole::Free(command) => command,
+        DemoApproverConsole::None => {
             return Err(
                 "The :second command works only in a demo. On a real database, the approver \
                  starts their own console.",
             );
         }
-        SecondOperator::Here => {
+        DemoApproverConsole::Here => {
             return Err(
                 "This is already the approver's console. Here you look up payments and \
                  approve or refuse requests.",
@@ -307,35 +310,35 @@ pub fn second(world: &World) -> Result<Reader, &'static str> {
             "Both consoles use one temporary database, which is deleted when this console quits.",
         ),
         Line::empty(),
-        Line::new(Role::Key, "y").then(" copies the command."),
+        Line::new(Role::Key, "y").append_plain(" copies the command."),
     ];
-    Ok(Reader {
+    Ok(ReadOnlyPage {
         copied: Some(command.clone()),
-        ..Reader::new("The approver's console", lines)
+        ..ReadOnlyPage::new("The approver's console", lines)
     })
 }
 
-/// Shows a page; `y` copies it as Markdown.
-pub fn page(page: &Page) -> Reader {
-    let mut lines = page.lines().into_iter();
+/// Builds a read-only dialog that shows `page`. The key `y` copies it as Markdown.
+pub fn markdown_copyable_page(page: &ExportDocument) -> ReadOnlyPage {
+    let mut lines = page.terminal_lines().into_iter();
     let title = lines.next().map(|(_, title)| title).unwrap_or_default();
     let line = |(kind, text)| match kind {
-        Kind::Title | Kind::Section => Line::new(Role::Heading, text),
-        Kind::Body => Line::plain(text),
+        ExportLineKind::Title | ExportLineKind::Section => Line::new(Role::Heading, text),
+        ExportLineKind::Body => Line::plain(text),
     };
-    Reader {
-        copied: Some(page.markdown()),
-        ..Reader::new(title, lines.map(line).collect())
+    ReadOnlyPage {
+        copied: Some(page.to_markdown()),
+        ..ReadOnlyPage::new(title, lines.map(line).collect())
     }
 }
 
 /// Builds the page that lists the records found for an id.
-pub fn found(text: &str, candidates: &[Candidate]) -> Reader {
+pub fn search_results_page(text: &str, candidates: &[PaymentSearchMatch]) -> ReadOnlyPage {
     let mut lines = vec![
         Line::plain(format!(
             "{} records match {}. Type one of these commands to open a record:",
             candidates.len(),
-            safe_value(text)
+            safe_truncated_text(text)
         )),
         Line::empty(),
     ];
@@ -345,8 +348,8 @@ pub fn found(text: &str, candidates: &[Candidate]) -> Reader {
                 Role::Key,
                 format!("  :open {} {}", candidate.id.scope, candidate.id.key),
             )
-            .and(Role::Dim, format!("   {}", candidate.why)),
+            .append_styled(Role::Dim, format!("   {}", candidate.why)),
         );
     }
-    Reader::new("Found", lines)
+    ReadOnlyPage::new("Found", lines)
 }

@@ -4,16 +4,16 @@
 //! facts before anything is sent.
 
 use guard::approval::{self, ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
-use guard::plan::{OperatorInput, Phrase, Refused};
+use guard::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use payments::ids::ApprovalId;
 use payments::policy::Context;
-use payments::time::{Instant, clock};
+use payments::time::{Instant, format_time_of_day};
 
 /// The goal of the operator in the plan dialog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PlanGoal {
+pub enum PlanDialogIntent {
     /// Run the plan.
     Act,
     /// Request approval for the plan.
@@ -23,72 +23,73 @@ pub enum PlanGoal {
     /// Approve someone else's plan.
     Approve,
     Refuse,
-    /// Withdraw one's own request.
+    /// Withdraw one's own approval request.
     TakeBack,
 }
 
 /// The approval state that the dialog shows.
 #[derive(Debug)]
-pub enum Second {
+pub enum DialogApprovalState {
     /// No approval is needed, or the record has not been read yet.
     Nobody,
     /// The approval progress of the operator's own plan.
     Own(ApprovalProgress),
-    /// The operator's newest request for the record, when no plan could be built.
+    /// The operator's newest approval request for the record, which is shown when no plan could be built.
     Last(Box<ApprovalRequest>),
     /// An approval request that is on screen.
-    Reading(Box<Answering>),
+    Reading(Box<ApprovalReview>),
 }
 
 /// An approval request, and the decisions that this operator can make about it.
 #[derive(Debug)]
-pub struct Answering {
+pub struct ApprovalReview {
     pub request: ApprovalRequest,
-    /// The phrase that approves the request, or the reason why it cannot be approved.
-    pub yes: Result<Phrase, Refused>,
-    /// The reason why the request cannot be refused.
-    pub no: Option<Refused>,
-    /// The reason why the request cannot be withdrawn.
-    pub back: Option<Refused>,
-    /// A description of this operator's own look-up.
+    /// The confirmation phrase that approves the request, or the reason why it cannot be approved.
+    pub yes: Result<ConfirmationPhrase, StepRefusal>,
+    /// The reason why this operator cannot refuse the approval request.
+    pub no: Option<StepRefusal>,
+    /// The reason why this operator cannot withdraw the approval request.
+    pub back: Option<StepRefusal>,
+    /// A description of this operator's own provider look-up of the payment.
     pub looked_up: String,
 }
 
-impl Second {
-    /// Returns the goal that Enter leads to, or `None` while the plan waits for approval.
-    pub fn way_on(&self) -> Option<PlanGoal> {
+impl DialogApprovalState {
+    /// Returns what Enter does, which is to run the plan or to request approval, or `None` while the plan waits for
+    /// approval.
+    pub fn intent_of_enter_key(&self) -> Option<PlanDialogIntent> {
         match self {
-            Self::Own(ApprovalProgress::ToAsk { .. }) => Some(PlanGoal::Ask),
+            Self::Own(ApprovalProgress::ToAsk { .. }) => Some(PlanDialogIntent::Ask),
             Self::Own(ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_))
-            | Self::Nobody => Some(PlanGoal::Act),
+            | Self::Nobody => Some(PlanDialogIntent::Act),
             Self::Own(ApprovalProgress::Waits(_)) | Self::Last(_) | Self::Reading(_) => None,
         }
     }
 
-    /// Returns a message if the request has expired at the database time `at`.
-    pub fn over(&self, at: Instant) -> Option<String> {
+    /// Returns a message if the approval request has expired at the database time `at`.
+    pub fn expiry_message(&self, at: Instant) -> Option<String> {
         let ApprovalRequest {
             number,
             state,
             expires_at,
             act_until,
             ..
-        } = self.request()?;
+        } = self.approval_request()?;
         match (state, *expires_at, *act_until) {
             (ApprovalState::Waiting, end, _) if at > end => Some(format!(
                 "{number} expired at {} without a decision.",
-                clock(end)
+                format_time_of_day(end)
             )),
             (ApprovalState::Approved, _, Some(end)) if at > end => Some(format!(
                 "The approval of {number} expired at {}.",
-                clock(end)
+                format_time_of_day(end)
             )),
             _ => None,
         }
     }
 
-    /// Returns the phrase that approves the request.
-    pub fn phrase(&self) -> Option<&Phrase> {
+    /// Returns the confirmation phrase that an approver types to approve the request.
+    pub fn approval_phrase(&self) -> Option<&ConfirmationPhrase> {
         match self {
             Self::Reading(answering) => answering.yes.as_ref().ok(),
             Self::Nobody | Self::Own(_) | Self::Last(_) => None,
@@ -96,7 +97,7 @@ impl Second {
     }
 
     /// Returns the approval request, if there is one.
-    pub fn request(&self) -> Option<&ApprovalRequest> {
+    pub fn approval_request(&self) -> Option<&ApprovalRequest> {
         match self {
             Self::Own(ApprovalProgress::Waits(request) | ApprovalProgress::Approved(request))
             | Self::Last(request) => Some(request),
@@ -107,33 +108,34 @@ impl Second {
     }
 }
 
-/// Finds the request in the facts and works out which decisions are possible.
-pub(super) fn reading(
+/// Finds the approval request among those read with the record, and works out whether this operator can approve, refuse
+/// or withdraw it.
+pub(super) fn build_approval_review(
     number: ApprovalId,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     context: &Context,
-) -> Result<Answering, Refused> {
+) -> Result<ApprovalReview, StepRefusal> {
     let request = facts
         .approvals
         .iter()
         .find(|request| request.number == number)
         .cloned()
         .ok_or_else(|| {
-            Refused::new(
+            StepRefusal::new(
                 format!("Request {number} is no longer listed."),
                 "See the audit log (tab 8), and ask the requester to request approval again.",
             )
         })?;
-    Ok(Answering {
-        yes: approval::approvable(&request, facts, context),
-        no: approval::refuse(&request, "", context, facts.at).err(),
-        back: approval::withdraw(&request, "", context).err(),
-        looked_up: looked_up(facts, context),
+    Ok(ApprovalReview {
+        yes: approval::approval_phrase(&request, facts, context),
+        no: approval::refuse_approval_request(&request, "", context, facts.at).err(),
+        back: approval::withdraw_approval_request(&request, "", context).err(),
+        looked_up: describe_newest_lookup(facts, context),
         request,
     })
 }
 
-fn looked_up(facts: &RecordFacts, context: &Context) -> String {
+fn describe_newest_lookup(facts: &RecordWithHistory, context: &Context) -> String {
     match facts
         .evidence
         .iter()
@@ -143,48 +145,48 @@ fn looked_up(facts: &RecordFacts, context: &Context) -> String {
             let stored = if own.id.is_some() { "" } else { ", not stored" };
             format!(
                 "your look-up at {}: {}{stored}",
-                clock(own.started_at),
+                format_time_of_day(own.started_at),
                 own.outcome.as_str()
             )
         }
         Some(theirs) => format!(
             "none yet (press l). The newest look-up is by {}, at {}: {}",
             theirs.operator,
-            clock(theirs.started_at),
+            format_time_of_day(theirs.started_at),
             theirs.outcome.as_str()
         ),
         None => "none yet (press l)".to_owned(),
     }
 }
 
-/// Checks the operator's decision against freshly read facts. Returns the action and its planned
+/// Checks an approval, refusal or withdrawal against the freshly reread record. Returns the action and its planned
 /// changes.
-pub(super) fn answer(
-    way: PlanGoal,
+pub(super) fn check_approval_decision(
+    way: PlanDialogIntent,
     number: ApprovalId,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     input: &OperatorInput,
     context: &Context,
-) -> Result<(ApprovalAction, Vec<PlanLine>), Refused> {
-    let Answering { request, .. } = reading(number, facts, context)?;
+) -> Result<(ApprovalAction, Vec<PlanLine>), StepRefusal> {
+    let ApprovalReview { request, .. } = build_approval_review(number, facts, context)?;
     let as_it_is = PlanLine::Untouched {
         version: facts.detail.record.version.clone(),
     };
     let (consent, state) = match way {
-        PlanGoal::Approve => (
-            approval::approve(&request, facts, input, context)?,
+        PlanDialogIntent::Approve => (
+            approval::approve_request(&request, facts, input, context)?,
             ApprovalState::Approved,
         ),
-        PlanGoal::Refuse => (
-            approval::refuse(&request, &input.reason, context, facts.at)?,
+        PlanDialogIntent::Refuse => (
+            approval::refuse_approval_request(&request, &input.reason, context, facts.at)?,
             ApprovalState::Refused,
         ),
-        PlanGoal::TakeBack => (
-            approval::withdraw(&request, &input.reason, context)?,
+        PlanDialogIntent::TakeBack => (
+            approval::withdraw_approval_request(&request, &input.reason, context)?,
             ApprovalState::Withdrawn,
         ),
-        PlanGoal::Act | PlanGoal::Ask | PlanGoal::BreakGlass => {
-            return Err(Refused::new(
+        PlanDialogIntent::Act | PlanDialogIntent::Ask | PlanDialogIntent::BreakGlass => {
+            return Err(StepRefusal::new(
                 "This action does not apply to an approval request.",
                 "Nothing was sent. Press n to reload the request.",
             ));
@@ -194,7 +196,7 @@ pub(super) fn answer(
         request: number,
         state,
     }];
-    if way == PlanGoal::Approve {
+    if way == PlanDialogIntent::Approve {
         promises.push(PlanLine::MayAct {
             request: number,
             asker: request.operator.clone(),

@@ -1,30 +1,30 @@
 //! The steps that every action goes through, for one record or many: plan, reason, phrase, check, result.
 
-use super::form::{Asked, FieldName, Form};
-use crate::effect::{Effect, Run};
-use crate::keys::field::Field;
-use crate::keys::input::OnScreen;
-use crate::msg::Acted;
-use crate::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
+use super::form::{FieldName, Form, LabelledField};
+use crate::effect::{DialogRunNumber, Effect};
+use crate::keys::field::TextInputField;
+use crate::keys::input::FirstDrawnAt;
+use crate::msg::ActionResult;
+use crate::texts::{PHRASE_INCOMPLETE_HINT, PHRASE_MATCHES_HINT};
 use crate::ui::{Line, Role};
 use guard::action::Request;
 use guard::log::{LogEntry, Outcome};
-use guard::plan::{Phrase, Refused};
-use guard::plan_line::ReadBack;
+use guard::plan::{ConfirmationPhrase, StepRefusal};
+use guard::plan_line::EffectCheckResult;
 use payments::evidence::Evidence;
 use payments::time::Now;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Phase {
+pub enum DialogPhase {
     /// Records are being read to build a plan.
     Preparing,
     /// The plan or an approval request is on screen.
     Plan,
     Reason,
-    /// The preview of what is sent to the approver.
+    /// The dialog previews the approval request before it is sent to the approver.
     Send,
     Phrase,
-    /// A record is being reread, right before it is armed.
+    /// A record is being reread for the final check, right before the action is sent.
     Checking,
     /// The action was sent and has no response yet.
     Acting,
@@ -32,12 +32,12 @@ pub enum Phase {
     Awaiting,
     Result,
     /// The plan was refused, and nothing was sent.
-    Refused(Refused),
+    Refused(StepRefusal),
 }
 
-/// The operator's choice while an action is in progress.
+/// The operator's choice to continue, stop or quit while an action is in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wish {
+pub enum StopRequest {
     GoOn,
     /// Send nothing more.
     Stop,
@@ -46,99 +46,103 @@ pub enum Wish {
 }
 
 #[derive(Debug)]
-pub struct Steps {
-    /// Responses for other runs are ignored.
-    pub run: Run,
+pub struct DialogWizardState {
+    /// The number that identifies this run of the dialog. Responses that carry another number are ignored.
+    pub run: DialogRunNumber,
     pub request: Request,
-    pub phase: Phase,
-    pub wish: Wish,
+    pub phase: DialogPhase,
+    pub wish: StopRequest,
     pub form: Form,
-    /// The time at which the step was first drawn.
-    pub on_screen: OnScreen,
+    /// The time at which the dialog's current page was first drawn.
+    pub on_screen: FirstDrawnAt,
     /// The first line that is shown.
     pub from: usize,
 }
 
-impl Steps {
-    /// Starts the steps. `ticket` is prefilled from the previous action.
-    pub fn new(run: Run, request: Request, ticket: &str) -> Self {
-        let (mut form, on_screen) = (Form::default(), OnScreen::not_yet());
-        form.set(FieldName::Ticket, ticket);
+impl DialogWizardState {
+    /// Creates the dialog's state in its first phase. `ticket` is prefilled from the previous action.
+    pub fn new(run: DialogRunNumber, request: Request, ticket: &str) -> Self {
+        let (mut form, on_screen) = (Form::default(), FirstDrawnAt::not_drawn_yet());
+        form.set_field_text(FieldName::Ticket, ticket);
         Self {
             run,
             request,
-            phase: Phase::Preparing,
-            wish: Wish::GoOn,
+            phase: DialogPhase::Preparing,
+            wish: StopRequest::GoOn,
             form,
             on_screen,
             from: 0,
         }
     }
 
-    /// Goes to a step. A key meant for the previous step cannot confirm it, and the phrase must be
-    /// typed again.
-    pub fn go(&mut self, phase: Phase) {
-        if phase == Phase::Phrase {
-            self.form.set(FieldName::Phrase, "");
+    /// Moves the dialog to another phase. A key press meant for the previous phase cannot confirm it, and the
+    /// confirmation phrase must be typed again.
+    pub fn go_to_phase(&mut self, phase: DialogPhase) {
+        if phase == DialogPhase::Phrase {
+            self.form.set_field_text(FieldName::Phrase, "");
         }
-        (self.phase, self.on_screen, self.from) = (phase, OnScreen::not_yet(), 0);
+        (self.phase, self.on_screen, self.from) = (phase, FirstDrawnAt::not_drawn_yet(), 0);
     }
 
-    pub fn ask(&mut self, fields: &'static [Asked]) {
-        self.form.ask(fields);
-        self.go(Phase::Reason);
+    pub fn show_reason_form(&mut self, fields: &'static [LabelledField]) {
+        self.form.show_fields(fields);
+        self.go_to_phase(DialogPhase::Reason);
     }
 
-    pub fn refuse(&mut self, refused: Refused) {
-        self.go(Phase::Refused(refused));
+    pub fn show_refusal(&mut self, refused: StepRefusal) {
+        self.go_to_phase(DialogPhase::Refused(refused));
     }
 
     /// Whether a plan is shown and not confirmed yet.
-    pub fn is_open(&self) -> bool {
+    pub fn is_awaiting_confirmation(&self) -> bool {
         matches!(
             self.phase,
-            Phase::Plan | Phase::Reason | Phase::Send | Phase::Phrase
+            DialogPhase::Plan | DialogPhase::Reason | DialogPhase::Send | DialogPhase::Phrase
         )
     }
 
-    pub fn is_over(&self) -> bool {
-        matches!(self.phase, Phase::Result | Phase::Refused(_))
+    pub fn has_ended(&self) -> bool {
+        matches!(self.phase, DialogPhase::Result | DialogPhase::Refused(_))
     }
 
-    /// Returns the field that has the focus in this step.
-    pub fn focus(&self) -> Option<FieldName> {
+    /// Returns the name of the form field that has the focus in the dialog's current phase.
+    pub fn focused_field_name(&self) -> Option<FieldName> {
         match self.phase {
-            Phase::Reason => self.form.focus(),
-            Phase::Phrase => Some(FieldName::Phrase),
+            DialogPhase::Reason => self.form.focused_field_name(),
+            DialogPhase::Phrase => Some(FieldName::Phrase),
             _ => None,
         }
     }
 
-    pub fn field(&mut self) -> Option<&mut Field> {
-        self.focus().map(|name| self.form.field(name))
+    pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
+        self.focused_field_name()
+            .map(|name| self.form.field_mut(name))
     }
 
-    /// The phrase step. `shown` is the phrase as it is drawn; `does` says what Enter does.
-    pub fn phrase_lines(
+    /// Returns the lines of the page on which the confirmation phrase is typed. `shown` is the phrase as it is drawn,
+    /// and `does` says what Enter does.
+    pub fn confirmation_prompt_lines(
         &self,
         asks: &str,
-        (phrase, shown): (&Phrase, Line),
+        (phrase, shown): (&ConfirmationPhrase, Line),
         does: &str,
         now: Now,
     ) -> [Line; 8] {
-        let typed = self.form.text(FieldName::Phrase);
+        let typed = self.form.field_text(FieldName::Phrase);
         let verdict = match (
-            phrase.is(typed),
-            self.on_screen.can_be_answered(now),
-            phrase.left(typed),
+            phrase.matches_input(typed),
+            self.on_screen.is_visible_long_enough(now),
+            phrase.remaining_characters(typed),
         ) {
-            (true, true, _) => {
-                Line::new(Role::Write, format!(" {PHRASE_MATCHES} {does} the plan "))
-            }
+            (true, true, _) => Line::new(
+                Role::Write,
+                format!(" {PHRASE_MATCHES_HINT} {does} the plan "),
+            ),
             (true, false, _) => Line::new(Role::Write, " matches "),
-            (false, _, Some(left)) => {
-                Line::new(Role::Dim, format!("incomplete ({left} {MORE_TO_TYPE})"))
-            }
+            (false, _, Some(left)) => Line::new(
+                Role::Dim,
+                format!("incomplete ({left} {PHRASE_INCOMPLETE_HINT})"),
+            ),
             (false, _, None) => Line::new(
                 Role::Caution,
                 " ! does not match: press Backspace to correct it",
@@ -149,8 +153,11 @@ impl Steps {
             Line::empty(),
             shown,
             Line::empty(),
-            Line::new(Role::Key, " > ").and(Role::Field, self.form.shown(FieldName::Phrase)),
-            Line::plain("   ").join(verdict),
+            Line::new(Role::Key, " > ").append_styled(
+                Role::Field,
+                self.form.field_text_with_cursor(FieldName::Phrase),
+            ),
+            Line::plain("   ").append_line(verdict),
             Line::empty(),
             Line::new(
                 Role::Dim,
@@ -160,29 +167,29 @@ impl Steps {
     }
 }
 
-/// The result for one record.
+/// The result of an action on one record, with the verification of its planned changes.
 #[derive(Debug)]
-pub struct Finished {
+pub struct FinishedAction {
     /// The outcome that the database reported.
     pub outcome: Outcome,
     /// Each line of the plan, with its verification against the reread record.
-    pub read_back: Vec<(String, ReadBack)>,
+    pub read_back: Vec<(String, EffectCheckResult)>,
     /// The reason why the change could not be verified.
     pub trouble: Option<String>,
     /// The provider's response, after a look-up.
     pub evidence: Option<Evidence>,
-    /// The audit log's entry for an outcome that was unknown.
+    /// The audit log entry that was read because the action's outcome was unknown.
     pub log: Option<Result<LogEntry, String>>,
 }
 
-impl Finished {
+impl FinishedAction {
     pub fn new(
-        Acted {
+        ActionResult {
             outcome,
             evidence,
             after,
-        }: Acted,
-        read_back: Vec<(String, ReadBack)>,
+        }: ActionResult,
+        read_back: Vec<(String, EffectCheckResult)>,
     ) -> Self {
         let trouble = match after {
             Ok(Some(_)) => None,
@@ -200,15 +207,15 @@ impl Finished {
         }
     }
 
-    /// Returns the effect that reads an unknown outcome from the audit log.
-    pub fn ask_log(&self, run: Run) -> Option<Effect> {
+    /// Returns the effect that reads the audit log to find out an action's unknown outcome.
+    pub fn audit_log_read_effect(&self, run: DialogRunNumber) -> Option<Effect> {
         let Outcome::Unknown { intent, .. } = &self.outcome else {
             return None;
         };
         intent.map(|intent| Effect::ReadBack(run, intent))
     }
 
-    pub fn log_line(&self) -> Option<Line> {
+    pub fn audit_log_line(&self) -> Option<Line> {
         Some(match self.log.as_ref()? {
             Ok(LogEntry { result, detail, .. }) => {
                 let (result, detail) = (
@@ -226,11 +233,11 @@ impl Finished {
 }
 
 /// A refusal after which a new plan may succeed.
-pub fn plan_again(why: impl Into<String>) -> Refused {
-    Refused::new(why.into(), "Nothing was sent. Press n for a new plan.")
+pub fn refusal_needing_new_plan(why: impl Into<String>) -> StepRefusal {
+    StepRefusal::new(why.into(), "Nothing was sent. Press n for a new plan.")
 }
 
 /// Returns a row with a heading and its text.
-pub fn row(name: &str, text: impl Into<String>) -> Line {
-    Line::new(Role::Heading, format!("{name:<21} ")).then(text)
+pub fn labelled_row(name: &str, text: impl Into<String>) -> Line {
+    Line::new(Role::Heading, format!("{name:<21} ")).append_plain(text)
 }

@@ -1,58 +1,70 @@
 //! The debrief of a drill: the logged actions, the unfinished records and the lessons.
 
-use super::{Drill, stuck};
-use crate::world::World;
-use crate::world::lesson::Caught;
-use guard::action::resume_title;
+use super::{Drill, stuck_records};
+use crate::world::ConsoleData;
+use crate::world::lesson::IncidentDetectionRule;
+use guard::action::recovery_step_title;
 use guard::log::LogEntry;
 use payments::record::Record;
-use payments::text::page::Page;
+use payments::text::page::ExportDocument;
 use payments::time::Now;
 
-/// Returns `None` without a lesson. `deletes` is how often somebody tried to delete.
-pub fn page(drill: &Drill, world: &World, deletes: u32, now: Now) -> Option<Page> {
+/// Builds the debrief page of a drill, or returns `None` if there is no lesson. `deletes` is how often somebody tried
+/// to delete a record.
+pub fn debrief_page(
+    drill: &Drill,
+    world: &ConsoleData,
+    deletes: u32,
+    now: Now,
+) -> Option<ExportDocument> {
     let lesson = world.setup.practice.lesson.as_ref()?;
-    let mut page = Page::new(format!("Debrief: {}", lesson.name));
-    page.text(&lesson.sentence);
+    let mut page = ExportDocument::new(format!("Debrief: {}", lesson.name));
+    page.add_paragraph(&lesson.sentence);
     let (operator, at) = (
         &world.setup.context.operator,
         now.0.format("%Y-%m-%d %H:%MZ"),
     );
     let took = drill.visible.map_or_else(
         || "No alarm was raised.".to_owned(),
-        |_| format!("Time since the first alarm: {}.", drill.clock(now)),
+        |_| format!("Time since the first alarm: {}.", drill.timer_text(now)),
     );
-    page.text(format!("By {operator}, {at}. {took}"));
+    page.add_paragraph(format!("By {operator}, {at}. {took}"));
     let log = world.snapshot().and_then(|snapshot| snapshot.log.value());
-    page.list(
+    page.add_list(
         "The audit log",
-        &or(log.map(|log| done(drill, log)), "nothing was done"),
+        &items_or_placeholder(
+            log.map(|log| logged_action_lines(drill, log)),
+            "nothing was done",
+        ),
     );
-    let left = stuck(world).map(|left| {
+    let left = stuck_records(world).map(|left| {
         left.iter()
-            .map(|record| left_undone(world, record, now))
+            .map(|record| describe_unfinished_record(world, record, now))
             .collect()
     });
-    page.list("Left undone", &or(left, "nothing is stuck"));
+    page.add_list(
+        "Left undone",
+        &items_or_placeholder(left, "nothing is stuck"),
+    );
     let rules = lesson
         .caught_by
         .iter()
-        .map(|caught| rule(world, caught))
+        .map(|caught| describe_rule_detecting_incident(world, caught))
         .collect();
-    page.list(
+    page.add_list(
         "What would have caught it",
-        &or(
+        &items_or_placeholder(
             Some(rules),
             "no rule detects this incident, but the counts on the Overview show it",
         ),
     );
-    page.list("What you could see", &lesson.must_see);
-    page.list("What should be done", &lesson.should_do);
+    page.add_list("What you could see", &lesson.must_see);
+    page.add_list("What should be done", &lesson.should_do);
     let reached = format!(
         "try to delete a record (attempts: {deletes}); this console refuses, but after a \
          real deletion the next retry would charge again"
     );
-    page.list(
+    page.add_list(
         "What must not be done",
         &lesson
             .must_not
@@ -64,7 +76,7 @@ pub fn page(drill: &Drill, world: &World, deletes: u32, now: Now) -> Option<Page
     Some(page)
 }
 
-fn or(items: Option<Vec<String>>, nothing: &str) -> Vec<String> {
+fn items_or_placeholder(items: Option<Vec<String>>, nothing: &str) -> Vec<String> {
     match items {
         None => vec!["NOT KNOWN: it could not be read".to_owned()],
         Some(items) if items.is_empty() => vec![nothing.to_owned()],
@@ -72,8 +84,9 @@ fn or(items: Option<Vec<String>>, nothing: &str) -> Vec<String> {
     }
 }
 
-/// Lists the logged actions, oldest first. An intent is listed only if it has no outcome.
-fn done(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
+/// Lists the actions in the audit log, oldest first. The entry for an action's start is listed only if no outcome was
+/// logged.
+fn logged_action_lines(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
     let ends = log
         .iter()
         .rev()
@@ -86,25 +99,25 @@ fn done(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
         let result = entry.result.as_deref().unwrap_or("NOT KNOWN");
         format!(
             "{} {}{target}: {result}",
-            drill.time_of(entry.at),
+            drill.timer_text_at(entry.at),
             entry.action.replace('_', " ")
         )
     };
     ends.map(line).collect()
 }
 
-fn left_undone(world: &World, record: &Record, now: Now) -> String {
+fn describe_unfinished_record(world: &ConsoleData, record: &Record, now: Now) -> String {
     let money = record
         .money
         .as_ref()
         .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
     let next = world
-        .step(&record.id, now)
-        .map_or("look up first", |step| resume_title(&step));
+        .next_recovery_step(&record.id, now)
+        .map_or("look up first", |step| recovery_step_title(&step));
     format!("{} {money}; next: {next}", record.id)
 }
 
-fn rule(world: &World, caught: &Caught) -> String {
+fn describe_rule_detecting_incident(world: &ConsoleData, caught: &IncidentDetectionRule) -> String {
     let report = world.snapshot().and_then(|snapshot| {
         snapshot
             .rules

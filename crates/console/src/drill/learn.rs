@@ -1,12 +1,12 @@
 //! The `:learn` page, which lists the drills and explains how to start one.
 
-use crate::dialog::reader::Reader;
+use crate::dialog::reader::ReadOnlyPage;
 use crate::ui::{Line, Role};
-use crate::world::SecondOperator;
-use crate::world::World;
+use crate::world::ConsoleData;
+use crate::world::DemoApproverConsole;
 
-/// Builds the page. It starts nothing, because a drill runs in its own temporary database.
-pub fn page(world: &World) -> Reader {
+/// Builds the `:learn` page. It starts no drill, because a drill runs in its own temporary database.
+pub fn drill_list_page(world: &ConsoleData) -> ReadOnlyPage {
     let practice = &world.setup.practice;
     let program = if practice.program.is_empty() {
         "unstuck"
@@ -18,10 +18,10 @@ pub fn page(world: &World) -> Reader {
             "This is the drill {}. Press q to end it with a debrief.",
             lesson.name
         ),
-        (None, SecondOperator::Free(_) | SecondOperator::Here) => {
+        (None, DemoApproverConsole::Free(_) | DemoApproverConsole::Here) => {
             "This is a demo without a coach. Press q to quit, then start a drill:".to_owned()
         }
-        (None, SecondOperator::None) => {
+        (None, DemoApproverConsole::None) => {
             "A drill uses its own temporary database. Start one in another terminal:".to_owned()
         }
     };
@@ -36,7 +36,8 @@ pub fn page(world: &World) -> Reader {
     ];
     for drill in &practice.drills {
         lines.push(
-            Line::new(Role::Key, format!("  {:<18} ", drill.name)).then(drill.sentence.clone()),
+            Line::new(Role::Key, format!("  {:<18} ", drill.name))
+                .append_plain(drill.sentence.clone()),
         );
     }
     if practice.drills.is_empty() {
@@ -45,5 +46,5 @@ pub fn page(world: &World) -> Reader {
             "  (run unstuck demo --drill to list the names)",
         ));
     }
-    Reader::new("Drills", lines)
+    ReadOnlyPage::new("Drills", lines)
 }

@@ -5,48 +5,48 @@ use ratatui::Frame;
 
 use crate::keys::keymap::{self, Scope};
 use crate::model::Model;
-use crate::screen::overview::level_role;
-use crate::ui::layout::Page;
+use crate::screen::overview::style_for_alarm_level;
+use crate::ui::layout::PageLayout;
 use crate::ui::widgets::footer;
-use crate::ui::widgets::rows::{self, span};
+use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
-use crate::view::{band_role, data_age};
-use crate::world::World;
-use monitor::alarm::{Assessment, Level};
-use monitor::cause::Group;
+use crate::view::{data_age_label, environment_label_style};
+use crate::world::ConsoleData;
+use monitor::alarm::{AlarmAssessment, Level};
+use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
-use monitor::store_error::UNREACHABLE;
-use payments::time::{Now, clock};
+use monitor::store_error::UNREACHABLE_MESSAGE_PREFIX;
+use payments::time::{Now, format_time_of_day};
 
-const COLUMNS: &[Column] = &[
-    Column::text("DATABASE", 8, 0).up_to(32),
-    Column::text("KIND", 4, 1).up_to(9),
-    Column::text("DATA", 8, 0).up_to(16),
-    Column::text("STATUS", 30, 1).up_to(160),
+const DATABASE_COLUMNS: &[Column] = &[
+    Column::for_text("DATABASE", 8, 0).with_max_width(32),
+    Column::for_text("KIND", 4, 1).with_max_width(9),
+    Column::for_text("DATA", 8, 0).with_max_width(16),
+    Column::for_text("STATUS", 30, 1).with_max_width(160),
 ];
 
 /// The current state of a database. A stale snapshot counts as not known.
-struct ObservedDatabase<'w> {
-    world: &'w World,
-    assessment: Option<&'w Assessment>,
-    causes: &'w [Group],
+struct DatabaseSummaryRow<'w> {
+    world: &'w ConsoleData,
+    assessment: Option<&'w AlarmAssessment>,
+    causes: &'w [RecordsWithSameCause],
 }
 
-fn assess(world: &World, now: Now) -> Option<&Assessment> {
+fn alarm_assessment_if_fresh(world: &ConsoleData, now: Now) -> Option<&AlarmAssessment> {
     world
-        .assessed()
-        .filter(|_| !world.freshness(now).is_old())
+        .snapshot_with_alarms()
+        .filter(|_| !world.data_freshness(now).is_outdated())
         .map(|(_, assessment)| assessment)
 }
 
-impl<'w> ObservedDatabase<'w> {
-    fn new(world: &'w World, now: Now) -> Self {
-        let assessment = assess(world, now);
+impl<'w> DatabaseSummaryRow<'w> {
+    fn new(world: &'w ConsoleData, now: Now) -> Self {
+        let assessment = alarm_assessment_if_fresh(world, now);
         Self {
             world,
             causes: if assessment.is_some_and(|all| all.waiting.is_some()) {
-                world.causes()
+                world.payments_grouped_by_cause()
             } else {
                 &[]
             },
@@ -62,33 +62,38 @@ impl<'w> ObservedDatabase<'w> {
         }
     }
 
-    fn cells(&self, now: Now) -> Vec<Span> {
+    fn table_cells(&self, now: Now) -> Vec<Span> {
         let (world, part) = (self.world, self.status());
         let failed = world
             .latest_poll
             .errors
             .back()
-            .filter(|_| world.latest_poll.failures() > 0);
+            .filter(|_| world.latest_poll.consecutive_failures() > 0);
         let what = match (&self.assessment, failed) {
-            (Some(all), _) => match all.shown().as_slice() {
+            (Some(all), _) => match all.alarms_to_show().as_slice() {
                 [] => all.all_clear.clone(),
                 [one] => format!("{}  {}", one.what, one.money),
                 [worst, more @ ..] => {
                     format!("{} (+{} more)  {}", worst.what, more.len(), worst.money)
                 }
             },
-            (None, Some(failed)) => format!("NOT KNOWN: {}", failed.why).replace(UNREACHABLE, ""),
-            (None, None) => format!("NOT KNOWN. Last seen: {}", world.latest_poll.as_of()),
+            (None, Some(failed)) => {
+                format!("NOT KNOWN: {}", failed.why).replace(UNREACHABLE_MESSAGE_PREFIX, "")
+            }
+            (None, None) => format!(
+                "NOT KNOWN. Last seen: {}",
+                world.latest_poll.as_of_time_label()
+            ),
         };
         let (role, kind, (age, age_role)) = (
-            level_role(part.level()),
+            style_for_alarm_level(part.level()),
             world.setup.context.environment.kind,
-            data_age(world.freshness(now)),
+            data_age_label(world.data_freshness(now)),
         );
         let name = [
-            span(role, part.level().sign()),
-            span(Role::Heading, part.name),
-            span(Role::Dim, kind.band()),
+            styled_span(role, part.level().line_marker()),
+            styled_span(Role::Heading, part.name),
+            styled_span(Role::Dim, kind.banner_label()),
         ];
         let age_role = if age_role == Role::Dim {
             age_role
@@ -97,95 +102,113 @@ impl<'w> ObservedDatabase<'w> {
         };
         name.into_iter()
             .chain([
-                span(age_role, age.trim_start_matches("data ")),
-                span(role, what),
+                styled_span(age_role, age.trim_start_matches("data ")),
+                styled_span(role, what),
             ])
             .collect()
     }
 }
 
-fn head(all: &[ObservedDatabase<'_>]) -> Vec<Line> {
-    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(ObservedDatabase::status).collect();
-    let (level, sentence) = combined::sentence(&parts);
-    let badge = Line::plain(" ").and(
-        level_role(level).badge(),
-        format!(" {} {} ", level.sign(), level.as_str()),
+fn summary_header_lines(all: &[DatabaseSummaryRow<'_>]) -> Vec<Line> {
+    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(DatabaseSummaryRow::status).collect();
+    let (level, sentence) = combined::summarise_databases(&parts);
+    let badge = Line::plain(" ").append_styled(
+        style_for_alarm_level(level).badge_variant(),
+        format!(" {} {} ", level.line_marker(), level.as_str()),
     );
-    let causes = combined::causes(&parts)
+    let causes = combined::causes_across_databases(&parts)
         .into_iter()
         .zip([" WHY  ", "      ", "      "]);
-    let causes = causes.map(|(why, label)| Line::new(Role::Heading, label).then(why));
-    [badge.then("  ").and(Role::Heading, sentence), Line::empty()]
-        .into_iter()
-        .chain(causes)
-        .collect()
+    let causes = causes.map(|(why, label)| Line::new(Role::Heading, label).append_plain(why));
+    [
+        badge
+            .append_plain("  ")
+            .append_styled(Role::Heading, sentence),
+        Line::empty(),
+    ]
+    .into_iter()
+    .chain(causes)
+    .collect()
 }
 
-/// Returns the page as text, for copying.
-pub fn text(consoles: &[Model], now: Now) -> String {
-    let all: Vec<ObservedDatabase<'_>> = consoles
+/// Returns the summary page of all databases as text, for copying.
+pub fn summary_page_text(consoles: &[Model], now: Now) -> String {
+    let all: Vec<DatabaseSummaryRow<'_>> = consoles
         .iter()
-        .map(|console| ObservedDatabase::new(&console.world, now))
+        .map(|console| DatabaseSummaryRow::new(&console.world, now))
         .collect();
-    let row = |one: &ObservedDatabase<'_>| {
-        one.cells(now)
+    let row = |one: &DatabaseSummaryRow<'_>| {
+        one.table_cells(now)
             .into_iter()
-            .fold(Line::empty(), |line, cell| line.then(cell.text).then("  "))
+            .fold(Line::empty(), |line, cell| {
+                line.append_plain(cell.text).append_plain("  ")
+            })
     };
-    Line::text(&[head(&all), all.iter().map(row).collect()].concat())
+    Line::join_as_plain_text(&[summary_header_lines(&all), all.iter().map(row).collect()].concat())
 }
 
-pub fn view(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
-    let all: Vec<ObservedDatabase<'_>> = consoles
+pub fn draw_summary_page(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
+    let all: Vec<DatabaseSummaryRow<'_>> = consoles
         .iter()
-        .map(|console| ObservedDatabase::new(&console.world, now))
+        .map(|console| DatabaseSummaryRow::new(&console.world, now))
         .collect();
     let Some(setup) = all.get(at).map(|one| &one.world.setup) else {
         return;
     };
-    let page = Page::for_area(frame.area());
+    let page = PageLayout::for_area(frame.area());
     let canvas = &mut Canvas::new(frame.buffer_mut(), &setup.look);
     let band = Line::new(
-        band_role(setup.context.environment.kind),
+        environment_label_style(setup.context.environment.kind),
         format!(" {} DATABASES ", all.len()),
     );
-    canvas.line(
+    canvas.draw_line(
         page.band,
-        &band.and(Role::Dim, format!("   {}", setup.context.operator)),
+        &band.append_styled(Role::Dim, format!("   {}", setup.context.operator)),
     );
-    canvas.line_right(
+    canvas.draw_right_aligned(
         page.band,
-        &Line::new(Role::Dim, format!("{} ", clock(now.0))),
+        &Line::new(Role::Dim, format!("{} ", format_time_of_day(now.0))),
     );
-    let rest = rows::sentence(canvas, page.rule.union(page.notice), &head(&all));
-    rows::draw(canvas, rest, COLUMNS, (&all, Some(at)), |one| {
-        Some(one.cells(now))
+    let rest = rows::draw_screen_summary(
+        canvas,
+        page.rule.union(page.notice),
+        &summary_header_lines(&all),
+    );
+    rows::draw_list_rows(canvas, rest, DATABASE_COLUMNS, (&all, Some(at)), |one| {
+        Some(one.table_cells(now))
     });
-    footer::draw(
+    footer::draw_key_hints(
         canvas,
         page.footer,
-        &keymap::footer(&[Scope::Fleet], |_| true),
+        &keymap::footer_hints(&[Scope::Fleet], |_| true),
     );
 }
 
-/// Draws the key that returns to the summary page, with the worst level among the other databases.
-pub fn way_back(consoles: &[Model], shown: &Model, frame: &mut Frame<'_>, now: Now) {
+/// Draws the hint for the key that returns to the summary page, with the worst alarm level among the other databases.
+pub fn draw_other_databases_hint(
+    consoles: &[Model],
+    shown: &Model,
+    frame: &mut Frame<'_>,
+    now: Now,
+) {
     let others = consoles.iter().filter(|other| !std::ptr::eq(*other, shown));
     let worst = others
-        .map(|other| assess(&other.world, now).map_or(Level::NotKnown, |all| all.level))
+        .map(|other| {
+            alarm_assessment_if_fresh(&other.world, now).map_or(Level::NotKnown, |all| all.level)
+        })
         .max()
         .unwrap_or(Level::Ok);
     let line = Line::new(
-        level_role(worst),
-        format!(" {} other databases ", worst.sign()),
+        style_for_alarm_level(worst),
+        format!(" {} other databases ", worst.line_marker()),
     )
-    .and(Role::Key, "0 ");
-    let page = Page::for_area(frame.area());
+    .append_styled(Role::Key, "0 ");
+    let page = PageLayout::for_area(frame.area());
     // Do not cover the banner about stale data.
-    let place = if shown.world.freshness(now).is_old() {
+    let place = if shown.world.data_freshness(now).is_outdated() {
         page.footer
     } else {
         page.rule
     };
-    Canvas::new(frame.buffer_mut(), &shown.world.setup.look).line_right(place, &line);
+    Canvas::new(frame.buffer_mut(), &shown.world.setup.look).draw_right_aligned(place, &line);
 }

@@ -3,16 +3,16 @@
 
 use tui_input::{Input, InputRequest};
 
-use super::key::{Chord, Held, Key};
+use super::key::{Chord, Key, KeyModifier};
 
 /// A single-line text field.
 #[derive(Debug, Clone, Default)]
-pub struct Field {
+pub struct TextInputField {
     input: Input,
     limit: usize,
 }
 
-impl Field {
+impl TextInputField {
     /// An empty field of at most `limit` characters.
     pub fn new(limit: usize) -> Self {
         Self {
@@ -25,25 +25,25 @@ impl Field {
         self.input.value()
     }
 
-    pub fn set(&mut self, text: &str) {
+    pub fn set_text(&mut self, text: &str) {
         self.input.reset();
         self.paste(text);
     }
 
     /// Handles a key. Returns true if it is an editing key.
-    pub fn key(&mut self, chord: Chord) -> bool {
+    pub fn handle_key(&mut self, chord: Chord) -> bool {
         let request = match (chord.key, chord.held) {
-            (Key::Char(c), Held::Nothing) if self.text().chars().count() < self.limit => {
+            (Key::Char(c), KeyModifier::Nothing) if self.text().chars().count() < self.limit => {
                 InputRequest::InsertChar(c)
             }
-            (Key::Char(_), Held::Nothing) => return true,
-            (Key::Backspace, Held::Nothing) => InputRequest::DeletePrevChar,
-            (Key::Delete, Held::Nothing) => InputRequest::DeleteNextChar,
-            (Key::Left, Held::Nothing) => InputRequest::GoToPrevChar,
-            (Key::Right, Held::Nothing) => InputRequest::GoToNextChar,
-            (Key::Home, Held::Nothing) => InputRequest::GoToStart,
-            (Key::End, Held::Nothing) => InputRequest::GoToEnd,
-            (Key::Char('u'), Held::Ctrl) => InputRequest::DeleteLine,
+            (Key::Char(_), KeyModifier::Nothing) => return true,
+            (Key::Backspace, KeyModifier::Nothing) => InputRequest::DeletePrevChar,
+            (Key::Delete, KeyModifier::Nothing) => InputRequest::DeleteNextChar,
+            (Key::Left, KeyModifier::Nothing) => InputRequest::GoToPrevChar,
+            (Key::Right, KeyModifier::Nothing) => InputRequest::GoToNextChar,
+            (Key::Home, KeyModifier::Nothing) => InputRequest::GoToStart,
+            (Key::End, KeyModifier::Nothing) => InputRequest::GoToEnd,
+            (Key::Char('u'), KeyModifier::Ctrl) => InputRequest::DeleteLine,
             _ => return false,
         };
         self.input.handle(request);
@@ -60,7 +60,7 @@ impl Field {
     }
 
     /// The text with a cursor mark in it, for drawing.
-    pub fn shown(&self) -> String {
+    pub fn text_with_cursor(&self) -> String {
         let at = self.input.cursor();
         let before: String = self.text().chars().take(at).collect();
         let after: String = self.text().chars().skip(at).collect();

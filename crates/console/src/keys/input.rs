@@ -10,49 +10,50 @@ use std::collections::VecDeque;
 
 use chrono::TimeDelta;
 
-use super::key::{Chord, Held, Key};
+use super::key::{Chord, Key, KeyModifier};
 use payments::time::Now;
 
-/// More keys than this within [`BURST_WINDOW`] count as a paste.
-const BURST_KEYS: usize = 8;
-/// The window of the burst guard.
-const BURST_WINDOW: TimeDelta = TimeDelta::milliseconds(150);
-/// Letters do nothing for this long after the window got focus.
-const FOCUS_PAUSE: TimeDelta = TimeDelta::milliseconds(300);
+/// More keys than this within [`PASTE_DETECTION_WINDOW`] count as a paste.
+const PASTE_DETECTION_KEY_COUNT: usize = 8;
+/// The time window in which key presses are counted to detect a paste.
+const PASTE_DETECTION_WINDOW: TimeDelta = TimeDelta::milliseconds(150);
+/// Letter keys are ignored for this long after the window gains focus.
+const KEY_DELAY_AFTER_FOCUS: TimeDelta = TimeDelta::milliseconds(300);
 /// A confirmation step accepts a key only after it has been on screen for this long.
-pub const DRAW_PAUSE: TimeDelta = TimeDelta::milliseconds(400);
+pub const MIN_DISPLAY_BEFORE_CONFIRM: TimeDelta = TimeDelta::milliseconds(400);
 
 /// Whether a key is accepted or ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum KeyPressFilterResult {
     Counts,
     /// The key is ignored because it is part of a burst of this many keys.
     Burst(usize),
-    /// The window has only just got focus.
+    /// The key is ignored because the window has only just gained focus.
     TooSoonAfterFocus,
 }
 
-/// The state of the input guards.
+/// The state of the filters that ignore unintended key presses, such as pasted text or keys right after the window
+/// gains focus.
 #[derive(Debug, Default)]
-pub struct InputGuards {
+pub struct AccidentalKeyFilter {
     recent: VecDeque<(Now, Chord)>,
     swallowed: usize,
     focus: Option<Now>,
 }
 
-impl InputGuards {
+impl AccidentalKeyFilter {
     /// Records that the window gained focus.
-    pub fn focus(&mut self, now: Now) {
+    pub fn record_focus_gained(&mut self, now: Now) {
         self.focus = Some(now);
     }
 
-    pub fn judge(&mut self, chord: Chord, now: Now) -> Verdict {
+    pub fn classify_key_press(&mut self, chord: Chord, now: Now) -> KeyPressFilterResult {
         // Use the absolute difference, so that keys still work after the clock is set back.
         let since = |then: Now| now.0.signed_duration_since(then.0).abs();
         while self
             .recent
             .front()
-            .is_some_and(|(then, _)| since(*then) > BURST_WINDOW)
+            .is_some_and(|(then, _)| since(*then) > PASTE_DETECTION_WINDOW)
         {
             self.recent.pop_front();
         }
@@ -60,24 +61,30 @@ impl InputGuards {
             self.swallowed = 0;
         }
         self.recent.push_back((now, chord));
-        let held_down = moves(chord) && self.recent.iter().all(|(_, other)| *other == chord);
-        if self.swallowed > 0 || (self.recent.len() > BURST_KEYS && !held_down) {
+        let held_down =
+            is_commonly_held_key(chord) && self.recent.iter().all(|(_, other)| *other == chord);
+        if self.swallowed > 0 || (self.recent.len() > PASTE_DETECTION_KEY_COUNT && !held_down) {
             self.swallowed = if self.swallowed == 0 {
                 self.recent.len()
             } else {
                 self.swallowed.saturating_add(1)
             };
-            return Verdict::Burst(self.swallowed);
+            return KeyPressFilterResult::Burst(self.swallowed);
         }
-        if chord.typed().is_some() && self.focus.is_some_and(|then| since(then) < FOCUS_PAUSE) {
-            return Verdict::TooSoonAfterFocus;
+        if chord.typed_char().is_some()
+            && self
+                .focus
+                .is_some_and(|then| since(then) < KEY_DELAY_AFTER_FOCUS)
+        {
+            return KeyPressFilterResult::TooSoonAfterFocus;
         }
-        Verdict::Counts
+        KeyPressFilterResult::Counts
     }
 }
 
-/// Whether people hold this key down. A slow connection delivers such repeats in bursts.
-fn moves(chord: Chord) -> bool {
+/// Whether people commonly hold this key down, as they do an arrow key. A slow connection delivers such repeats in
+/// bursts.
+fn is_commonly_held_key(chord: Chord) -> bool {
     match chord.key {
         Key::Up
         | Key::Down
@@ -88,8 +95,8 @@ fn moves(chord: Chord) -> bool {
         | Key::Home
         | Key::End
         | Key::Backspace => true,
-        Key::Char('j' | 'k' | 'J' | 'K') => chord.held == Held::Nothing,
-        Key::Char('d' | 'u') => chord.held == Held::Ctrl,
+        Key::Char('j' | 'k' | 'J' | 'K') => chord.held == KeyModifier::Nothing,
+        Key::Char('d' | 'u') => chord.held == KeyModifier::Ctrl,
         Key::Char(_)
         | Key::Enter
         | Key::Esc
@@ -103,21 +110,21 @@ fn moves(chord: Chord) -> bool {
 
 /// The time at which a confirmation step was first drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct OnScreen(Option<Now>);
+pub struct FirstDrawnAt(Option<Now>);
 
-impl OnScreen {
-    /// A step that has not been drawn yet.
-    pub const fn not_yet() -> Self {
+impl FirstDrawnAt {
+    /// Returns the value for a confirmation step that has not been drawn yet.
+    pub const fn not_drawn_yet() -> Self {
         Self(None)
     }
 
-    pub fn drawn(&mut self, now: Now) {
+    pub fn mark_drawn(&mut self, now: Now) {
         self.0.get_or_insert(now);
     }
 
-    /// Whether the step has been visible long enough to accept a key.
-    pub fn can_be_answered(self, now: Now) -> bool {
+    /// Whether the confirmation step has been visible long enough to accept a key.
+    pub fn is_visible_long_enough(self, now: Now) -> bool {
         self.0
-            .is_some_and(|then| now.0.signed_duration_since(then.0) >= DRAW_PAUSE)
+            .is_some_and(|then| now.0.signed_duration_since(then.0) >= MIN_DISPLAY_BEFORE_CONFIRM)
     }
 }

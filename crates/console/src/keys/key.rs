@@ -15,9 +15,9 @@ pub enum Key {
     BackTab,
     /// Deletes text before the cursor, in fields only.
     Backspace,
-    /// Delete. Opens the card that says why nothing can be deleted.
+    /// The Delete key, which opens the card that says why nothing can be deleted.
     Delete,
-    /// Insert. Bound to nothing.
+    /// The Insert key, which has no binding.
     Insert,
     Up,
     Down,
@@ -27,16 +27,16 @@ pub enum Key {
     End,
     PageUp,
     PageDown,
-    /// A function key. Nothing is available only through one.
+    /// A function key. No command is available only through a function key.
     F(u8),
 }
 
 /// The modifier that is held down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Held {
+pub enum KeyModifier {
     Nothing,
     Ctrl,
-    /// Alt, alone or with others. Bound to nothing.
+    /// The Alt key, alone or with other modifiers. It has no binding.
     Alt,
 }
 
@@ -44,33 +44,33 @@ pub enum Held {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Chord {
     pub key: Key,
-    pub held: Held,
+    pub held: KeyModifier,
 }
 
 impl Chord {
-    pub const fn plain(key: Key) -> Self {
+    pub const fn without_modifier(key: Key) -> Self {
         Self {
             key,
-            held: Held::Nothing,
+            held: KeyModifier::Nothing,
         }
     }
 
-    pub const fn char(c: char) -> Self {
-        Self::plain(Key::Char(c))
+    pub const fn from_char(c: char) -> Self {
+        Self::without_modifier(Key::Char(c))
     }
 
     /// Returns a character with Ctrl held.
     pub const fn ctrl(c: char) -> Self {
         Self {
             key: Key::Char(c),
-            held: Held::Ctrl,
+            held: KeyModifier::Ctrl,
         }
     }
 
     /// Returns the character that this key types into a field.
-    pub fn typed(self) -> Option<char> {
+    pub fn typed_char(self) -> Option<char> {
         match (self.key, self.held) {
-            (Key::Char(c), Held::Nothing) => Some(c),
+            (Key::Char(c), KeyModifier::Nothing) => Some(c),
             _ => None,
         }
     }
@@ -78,16 +78,16 @@ impl Chord {
 
 impl From<Key> for Chord {
     fn from(key: Key) -> Self {
-        Self::plain(key)
+        Self::without_modifier(key)
     }
 }
 
 impl fmt::Display for Chord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.held {
-            Held::Nothing => {}
-            Held::Ctrl => f.write_str("Ctrl-")?,
-            Held::Alt => f.write_str("Alt-")?,
+            KeyModifier::Nothing => {}
+            KeyModifier::Ctrl => f.write_str("Ctrl-")?,
+            KeyModifier::Alt => f.write_str("Alt-")?,
         }
         match self.key {
             Key::Char(' ') => f.write_str("Space"),
@@ -113,7 +113,7 @@ impl fmt::Display for Chord {
 }
 
 /// Returns every key: printable characters, Ctrl with a letter, and the named keys.
-pub fn every_key() -> Vec<Chord> {
+pub fn all_key_chords() -> Vec<Chord> {
     let named = [
         Key::Enter,
         Key::Esc,
@@ -131,7 +131,7 @@ pub fn every_key() -> Vec<Chord> {
         Key::PageUp,
         Key::PageDown,
     ];
-    let typed = (' '..='~').map(Chord::char);
+    let typed = (' '..='~').map(Chord::from_char);
     let ctrl = ('a'..='z').map(Chord::ctrl);
     typed
         .chain(ctrl)
@@ -139,7 +139,7 @@ pub fn every_key() -> Vec<Chord> {
             named
                 .into_iter()
                 .chain((1..=12).map(Key::F))
-                .map(Chord::plain),
+                .map(Chord::without_modifier),
         )
         .collect()
 }
@@ -151,11 +151,11 @@ mod tests {
     #[test]
     fn labels() {
         let labels: Vec<_> = [
-            Chord::char('a'),
+            Chord::from_char('a'),
             Chord::ctrl('k'),
             Key::Delete.into(),
             Key::BackTab.into(),
-            Chord::char(' '),
+            Chord::from_char(' '),
         ]
         .iter()
         .map(Chord::to_string)

@@ -7,68 +7,68 @@
 use std::fmt::Write as _;
 
 use super::key::Chord;
-use crate::ui::widgets::footer::Hint;
+use crate::ui::widgets::footer::KeyHint;
 
 mod commands;
 mod table;
 
 pub use commands::{
-    AppCommand, Command, GuardCommand, Motion, ReplayCommand, RowCommand, TicketCommand,
+    AppCommand, Command, Motion, PlanDialogCommand, ReplayCommand, RowCommand, SupportCaseCommand,
 };
 pub use table::KEYMAP;
 
 /// The context in which a binding applies. Inner scopes override outer ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray)]
 pub enum Scope {
-    /// Everywhere outside dialogs and fields.
+    /// Applies everywhere outside dialogs and text fields.
     Global,
-    /// Wherever no text is typed.
+    /// Applies wherever no text is being typed, for moving and scrolling.
     Moving,
-    /// A screen with rows.
+    /// Applies on a screen that lists rows.
     List,
     Record,
-    /// The find box of the ticket screen.
+    /// Applies in the search box of the support ticket screen.
     Find,
-    /// The answer to a customer's question.
+    /// Applies on the page that answers whether a customer was charged twice.
     Ticket,
-    /// The database is unreachable.
+    /// Applies while the database is unreachable.
     Lost,
     Menu,
     /// The action menu of the marked records.
     Marked,
-    /// The guard: reading the plan.
+    /// The plan dialog shows the plan.
     Plan,
-    /// The guard: reading an approval request.
+    /// The plan dialog shows an approval request.
     Asked,
-    /// The guard: reading the approval request of a plan for many payments.
+    /// The plan dialog shows the approval request of a plan for many payments.
     PlanAsked,
-    /// The guard: previewing an approval request.
+    /// The plan dialog previews an approval request before it is sent.
     Send,
-    /// The guard: writing the reason.
+    /// The operator is writing the reason in the plan dialog.
     Reason,
-    /// The guard: refusing or withdrawing a request.
+    /// The operator is refusing or withdrawing an approval request in the plan dialog.
     Answer,
-    /// The guard: typing the phrase.
+    /// The operator is typing the confirmation phrase in the plan dialog.
     Phrase,
-    /// The guard: waiting for a response.
+    /// The plan dialog is waiting for a response.
     Waiting,
-    /// Many payments are being changed or approved.
+    /// Applies while many payments are being changed or approved in batches.
     Batches,
     /// A confirmed plan for many payments waits for its approval.
     Awaiting,
-    /// The guard: reading the result.
+    /// The plan dialog shows the result.
     Result,
-    /// The guard: reading the result of a plan for many payments.
+    /// The plan dialog shows the result of a plan for many payments.
     PlanResult,
-    /// The guard: acknowledging a finding.
+    /// The operator is acknowledging a finding.
     Acknowledge,
-    /// The card that says why nothing is deleted.
+    /// Applies on the card that explains why nothing can be deleted.
     NoDelete,
     /// A read-only page, such as the help or the SQL.
     Reader,
-    /// The filter or the command line.
+    /// Applies while a filter or a command is being typed.
     Line,
-    /// Confirming to quit while an action is in progress.
+    /// Applies while the operator is asked to confirm quitting during an action.
     Leaving,
     /// The summary page for several databases.
     Fleet,
@@ -77,11 +77,11 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Every scope, in the order of the help.
+    /// Every key binding scope, in the order in which the help lists them.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
     /// Whether letters are typed as text in this scope.
-    pub fn takes_text(self) -> bool {
+    pub fn accepts_text_input(self) -> bool {
         matches!(
             self,
             Self::Line | Self::Reason | Self::Answer | Self::Phrase | Self::Acknowledge
@@ -123,11 +123,11 @@ impl Scope {
     }
 }
 
-/// One row of the table.
+/// One row of the key table, which binds keys to a command in a scope.
 #[derive(Debug, Clone, Copy)]
 pub struct Binding {
     pub scope: Scope,
-    /// The keys. The first one is shown in hints.
+    /// The keys that trigger the command. The first one is shown in hints.
     pub chords: &'static [Chord],
     pub command: Command,
     /// The description in the help.
@@ -137,7 +137,7 @@ pub struct Binding {
 }
 
 /// Returns the command of a key in the active scopes, which are given innermost first.
-pub fn lookup(scopes: &[Scope], chord: Chord) -> Option<Command> {
+pub fn command_for_key(scopes: &[Scope], chord: Chord) -> Option<Command> {
     scopes.iter().find_map(|scope| {
         KEYMAP
             .iter()
@@ -147,7 +147,7 @@ pub fn lookup(scopes: &[Scope], chord: Chord) -> Option<Command> {
 }
 
 /// The label of a command's first key in a scope.
-pub fn label(scope: Scope, command: Command) -> String {
+pub fn key_label(scope: Scope, command: Command) -> String {
     let binding = KEYMAP
         .iter()
         .find(|b| b.scope == scope && b.command == command);
@@ -158,15 +158,15 @@ pub fn label(scope: Scope, command: Command) -> String {
 }
 
 /// Returns the footer hints of the active scopes, by rank.
-pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
-    let mut ranked: Vec<(u8, Hint)> = KEYMAP
+pub fn footer_hints(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<KeyHint> {
+    let mut ranked: Vec<(u8, KeyHint)> = KEYMAP
         .iter()
         .filter(|b| scopes.contains(&b.scope) && works(b.command))
         .filter_map(|b| {
             let (rank, does) = b.footer?;
             Some((
                 rank,
-                Hint {
+                KeyHint {
                     key: b.chords.first()?.to_string(),
                     does,
                 },
@@ -174,7 +174,7 @@ pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
         })
         .collect();
     ranked.sort_by_key(|(rank, _)| *rank);
-    let mut hints: Vec<Hint> = Vec::new();
+    let mut hints: Vec<KeyHint> = Vec::new();
     for (_, hint) in ranked {
         // A key that is bound in two scopes is shown once.
         if !hints.iter().any(|listed| listed.key == hint.key) {
@@ -184,8 +184,8 @@ pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
     hints
 }
 
-/// All labels of a binding, as printed.
-pub fn labels(binding: &Binding) -> String {
+/// Returns the printed names of all keys of a binding, separated by spaces.
+pub fn binding_key_labels(binding: &Binding) -> String {
     binding
         .chords
         .iter()
@@ -194,8 +194,8 @@ pub fn labels(binding: &Binding) -> String {
         .join(" ")
 }
 
-/// The table as Markdown, for `docs/keys.md`.
-pub fn markdown() -> String {
+/// Returns the key table as Markdown, for `docs/keys.md`.
+pub fn keymap_markdown() -> String {
     let mut out = String::new();
     for scope in Scope::ALL {
         let _ = write!(

@@ -1,12 +1,12 @@
 //! Custom keys for navigation, from `[keys]`. They work in addition to the built-in keys, and never
 //! in a dialog.
 
-use super::key::{Chord, Key, every_key};
+use super::key::{Chord, Key, all_key_chords};
 use super::keymap::{AppCommand, Command, KEYMAP, Scope};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
-const NAMES: [(&str, Key); 20] = [
+const REBINDABLE_COMMANDS: [(&str, Key); 20] = [
     ("down", Key::Down), ("up", Key::Up), ("first", Key::Home), ("last", Key::End),
     ("page_down", Key::PageDown), ("page_up", Key::PageUp), ("open", Key::Enter), ("back", Key::Esc),
     ("filter", Key::Char('/')), ("sort", Key::Char('o')), ("next", Key::Char('J')), ("previous", Key::Char('K')),
@@ -14,8 +14,8 @@ const NAMES: [(&str, Key); 20] = [
     ("rules", Key::Char('5')), ("settlement", Key::Char('6')), ("ticket", Key::Char('7')), ("log", Key::Char('8')),
 ];
 
-/// The scopes outside dialogs.
-const BROWSING: [Scope; 7] = [
+/// The key binding scopes that apply outside dialogs.
+const KEY_SCOPES_OUTSIDE_DIALOGS: [Scope; 7] = [
     Scope::Global,
     Scope::Moving,
     Scope::List,
@@ -26,25 +26,28 @@ const BROWSING: [Scope; 7] = [
 ];
 
 #[derive(Debug, Clone, Copy)]
-pub struct OwnKey {
+pub struct CustomKeyBinding {
     pub name: &'static str,
     pub chord: Chord,
     pub stands_for: Chord,
 }
 
-impl OwnKey {
+impl CustomKeyBinding {
     /// Parses `name = "key"`. A conflict with a built-in key or with one of `others` is an error
     /// that names both.
     pub fn parse(name: &str, key: &str, others: &[Self]) -> Result<Self, String> {
-        let Some((name, shipped)) = NAMES.into_iter().find(|(known, _)| *known == name) else {
+        let Some((name, shipped)) = REBINDABLE_COMMANDS
+            .into_iter()
+            .find(|(known, _)| *known == name)
+        else {
             return Err(format!(
                 "this name is not a command whose key can be changed (keys that act on \
                  payments are fixed); choose one of: {}",
-                NAMES.map(|(name, _)| name).join(", ")
+                REBINDABLE_COMMANDS.map(|(name, _)| name).join(", ")
             ));
         };
         // A terminal sends Ctrl-i as Tab and Ctrl-m as Enter; Ctrl-z suspends.
-        let mut usable = every_key()
+        let mut usable = all_key_chords()
             .into_iter()
             .filter(|chord| !['i', 'm', 'z'].map(Chord::ctrl).contains(chord));
         let chord = usable.find(|chord| chord.to_string() == key);
@@ -54,7 +57,7 @@ impl OwnKey {
         )?;
         let mut bindings = KEYMAP
             .iter()
-            .filter(|binding| BROWSING.contains(&binding.scope))
+            .filter(|binding| KEY_SCOPES_OUTSIDE_DIALOGS.contains(&binding.scope))
             // Configurations of 0.2.0 may use this key, and then keep it.
             .filter(|binding| binding.command != Command::App(AppCommand::CopyLink));
         let taken = bindings

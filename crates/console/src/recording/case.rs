@@ -2,39 +2,40 @@
 //!
 //! The verdict compares customers, so different customers get different placeholders.
 
-use super::typed::stand_in;
-use crate::msg::TicketMsg;
+use super::typed::masked_text;
+use crate::msg::SupportScreenResponse;
 use triage::case::Case;
 
 /// Removes free text from a response for the ticket screen.
-pub(super) fn mask_response(response: &mut TicketMsg) {
+pub(super) fn mask_ticket_response(response: &mut SupportScreenResponse) {
     match response {
-        TicketMsg::Found(_, Ok(candidates)) | TicketMsg::Customer(_, Ok(candidates)) => {
+        SupportScreenResponse::Found(_, Ok(candidates))
+        | SupportScreenResponse::Customer(_, Ok(candidates)) => {
             for candidate in candidates {
-                candidate.why = matched(&candidate.why);
+                candidate.why = mask_search_match_reason(&candidate.why);
                 (candidate.names.email, candidate.names.customer_id) = (None, None);
             }
         }
-        TicketMsg::Case(_, Ok(Some(case))) => of_case(case),
-        TicketMsg::Found(_, Err(_))
-        | TicketMsg::Case(_, Ok(None) | Err(_))
-        | TicketMsg::LookedUp(..)
-        | TicketMsg::Customer(_, Err(_))
-        | TicketMsg::Others(..) => {}
+        SupportScreenResponse::Case(_, Ok(Some(case))) => mask_support_case(case),
+        SupportScreenResponse::Found(_, Err(_))
+        | SupportScreenResponse::Case(_, Ok(None) | Err(_))
+        | SupportScreenResponse::LookedUp(..)
+        | SupportScreenResponse::Customer(_, Err(_))
+        | SupportScreenResponse::Others(..) => {}
     }
 }
 
-/// Masks a match reason after its first word, because the rest may repeat the customer's input.
-fn matched(why: &str) -> String {
+/// Masks the explanation of a search match after its first word, because the rest may repeat the customer's input.
+fn mask_search_match_reason(why: &str) -> String {
     match why.split_once(' ') {
-        Some((what, rest)) => format!("{what} {}", stand_in(rest)),
+        Some((what, rest)) => format!("{what} {}", masked_text(rest)),
         None => why.to_owned(),
     }
 }
 
-fn of_case(case: &mut Case) {
+fn mask_support_case(case: &mut Case) {
     for words in [&mut case.about, &mut case.asked] {
-        *words = words.as_deref().map(stand_in);
+        *words = words.as_deref().map(masked_text);
     }
     let mut met: Vec<String> = Vec::new();
     for payment in case.payments.iter_mut().flatten() {

@@ -3,32 +3,36 @@
 
 use std::borrow::Cow;
 
-use super::typed::stand_in;
+use super::typed::masked_text;
 use crate::dialog::form::FieldName;
 use crate::model::Model;
-use crate::msg::{GroupMsg, GuardMsg};
+use crate::msg::{BulkTaskResponse, PlanDialogResponse};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
-use guard::record_facts::RecordFacts;
-use guard::saved_plan::{PlanId, Status};
+use guard::record_facts::RecordWithHistory;
+use guard::saved_plan::{PlanId, PlanStepStatus};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 
 /// Masks the free text in a snapshot.
-pub(super) fn of_snapshot(snapshot: &mut Snapshot) {
-    known(&mut snapshot.log).iter_mut().for_each(of_entry);
-    for retry_text in known(&mut snapshot.escalated) {
-        hide(&mut retry_text.note);
-    }
-    known(&mut snapshot.approvals)
+pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
+    query_rows_or_empty_mut(&mut snapshot.log)
         .iter_mut()
-        .for_each(of_approval);
-    known(&mut snapshot.resumes).iter_mut().for_each(of_resume);
+        .for_each(mask_log_entry);
+    for retry_text in query_rows_or_empty_mut(&mut snapshot.escalated) {
+        mask_in_place(&mut retry_text.note);
+    }
+    query_rows_or_empty_mut(&mut snapshot.approvals)
+        .iter_mut()
+        .for_each(mask_approval_request);
+    query_rows_or_empty_mut(&mut snapshot.resumes)
+        .iter_mut()
+        .for_each(mask_resume_request);
 }
 
 /// Masks the free text in a record.
-pub(super) fn of_facts(facts: &mut RecordFacts) {
-    for line in known(&mut facts.timeline)
+pub(super) fn mask_record_free_text(facts: &mut RecordWithHistory) {
+    for line in query_rows_or_empty_mut(&mut facts.timeline)
         .iter_mut()
         .filter(|line| line.lane == "operator")
     {
@@ -44,45 +48,51 @@ pub(super) fn of_facts(facts: &mut RecordFacts) {
             None if detail.starts_with("by ") => continue,
             None => (String::new(), detail.as_str()),
         };
-        *detail = format!("{who}{}", stand_in(words));
+        *detail = format!("{who}{}", masked_text(words));
     }
-    facts.approvals.iter_mut().for_each(of_approval);
-    facts.resumes.iter_mut().for_each(of_resume);
+    facts.approvals.iter_mut().for_each(mask_approval_request);
+    facts.resumes.iter_mut().for_each(mask_resume_request);
 }
 
-/// Masks the free text in a response for the guard.
-pub(super) fn mask_response(response: &mut GuardMsg) {
+/// Masks the free text in a response for the plan dialog.
+pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
     match response {
-        GuardMsg::Prepared(Ok(Some(facts))) | GuardMsg::Checked(Ok(Some(facts))) => of_facts(facts),
-        GuardMsg::Acted(acted) => {
+        PlanDialogResponse::Prepared(Ok(Some(facts)))
+        | PlanDialogResponse::Checked(Ok(Some(facts))) => {
+            mask_record_free_text(facts);
+        }
+        PlanDialogResponse::Acted(acted) => {
             if let Ok(Some(facts)) = &mut acted.after {
-                of_facts(facts);
+                mask_record_free_text(facts);
             }
         }
-        GuardMsg::ReadBack(Ok(Some(entry))) => of_entry(entry),
-        GuardMsg::Group(GroupMsg::Requests(review)) => {
-            review.requests.iter_mut().for_each(of_approval);
+        PlanDialogResponse::ReadBack(Ok(Some(entry))) => mask_log_entry(entry),
+        PlanDialogResponse::Group(BulkTaskResponse::Requests(review)) => {
+            review.requests.iter_mut().for_each(mask_approval_request);
         }
-        GuardMsg::Group(GroupMsg::LookedUp(_, reports)) => {
+        PlanDialogResponse::Group(BulkTaskResponse::LookedUp(_, reports)) => {
             for (facts, _) in reports.iter_mut().flat_map(|report| &mut report.result) {
-                of_facts(facts);
+                mask_record_free_text(facts);
             }
         }
         // The result of a refused request quotes the approver's reason.
-        GuardMsg::Group(GroupMsg::Batch(_, reports)) => {
+        PlanDialogResponse::Group(BulkTaskResponse::Batch(_, reports)) => {
             for report in reports
                 .iter_mut()
-                .filter(|report| report.result.status == Status::Skipped)
+                .filter(|report| report.result.status == PlanStepStatus::Skipped)
             {
-                hide(&mut report.result.detail);
+                mask_in_place(&mut report.result.detail);
             }
         }
-        GuardMsg::Group(
-            GroupMsg::Planned(..) | GroupMsg::Sent(_) | GroupMsg::Ended | GroupMsg::Failed(_),
+        PlanDialogResponse::Group(
+            BulkTaskResponse::Planned(..)
+            | BulkTaskResponse::Sent(_)
+            | BulkTaskResponse::Ended
+            | BulkTaskResponse::Failed(_),
         )
-        | GuardMsg::Prepared(Ok(None) | Err(_))
-        | GuardMsg::Checked(Ok(None) | Err(_))
-        | GuardMsg::ReadBack(Ok(None) | Err(_)) => {}
+        | PlanDialogResponse::Prepared(Ok(None) | Err(_))
+        | PlanDialogResponse::Checked(Ok(None) | Err(_))
+        | PlanDialogResponse::ReadBack(Ok(None) | Err(_)) => {}
     }
 }
 
@@ -90,48 +100,48 @@ pub(super) fn mask_response(response: &mut GuardMsg) {
 pub(super) fn mask_notice(text: &str, model: &Model) -> String {
     let own_words = [FieldName::Reason, FieldName::Remark, FieldName::Owner];
     let fields = model
-        .plan()
+        .plan_dialog()
         .into_iter()
-        .flat_map(|plan| own_words.map(|name| plan.steps.form.text(name)));
+        .flat_map(|plan| own_words.map(|name| plan.steps.form.field_text(name)));
     let mut message = Cow::Borrowed(text);
     for typed in fields.map(str::trim) {
         if !typed.is_empty() && message.contains(typed) {
-            message = Cow::Owned(message.replace(typed, &stand_in(typed)));
+            message = Cow::Owned(message.replace(typed, &masked_text(typed)));
         }
     }
     message.into_owned()
 }
 
-fn of_entry(entry: &mut LogEntry) {
-    hide_some(&mut entry.reason);
+fn mask_log_entry(entry: &mut LogEntry) {
+    mask_optional_text(&mut entry.reason);
     if entry.entry == "event" {
         // The detail holds an unsupported command as someone typed it.
-        hide_some(&mut entry.detail);
+        mask_optional_text(&mut entry.detail);
     }
 }
 
-fn of_approval(request: &mut ApprovalRequest) {
+fn mask_approval_request(request: &mut ApprovalRequest) {
     // The plan's id is kept, because it decides which dialog the request opens.
-    request.reason = match PlanId::in_reason(&request.reason) {
-        Some(plan) => plan.tag(&stand_in(plan.untagged(&request.reason))),
-        None => stand_in(&request.reason),
+    request.reason = match PlanId::parse_from_reason(&request.reason) {
+        Some(plan) => plan.append_to_reason(&masked_text(plan.strip_from_reason(&request.reason))),
+        None => masked_text(&request.reason),
     };
-    hide_some(&mut request.decided_reason);
+    mask_optional_text(&mut request.decided_reason);
 }
 
-fn of_resume(request: &mut ResumeRequest) {
-    hide(&mut request.reason);
+fn mask_resume_request(request: &mut ResumeRequest) {
+    mask_in_place(&mut request.reason);
 }
 
-fn hide(text: &mut String) {
-    *text = stand_in(text);
+fn mask_in_place(text: &mut String) {
+    *text = masked_text(text);
 }
 
-fn hide_some(text: &mut Option<String>) {
-    *text = text.as_deref().map(stand_in);
+fn mask_optional_text(text: &mut Option<String>) {
+    *text = text.as_deref().map(masked_text);
 }
 
-fn known<T>(answer: &mut Answer<Vec<T>>) -> &mut [T] {
+fn query_rows_or_empty_mut<T>(answer: &mut Answer<Vec<T>>) -> &mut [T] {
     match answer {
         Answer::Known { value, .. } => value,
         Answer::NotKnown { .. } | Answer::Off { .. } => &mut [],

@@ -2,172 +2,186 @@
 
 use crate::dialog::form::FieldName;
 use crate::dialog::{Dialog, no_delete};
-use crate::keys::field::Field;
+use crate::keys::field::TextInputField;
 use crate::keys::key::{Chord, Key};
 use crate::keys::keymap;
-use crate::model::{Model, Typing};
+use crate::model::{LineInputPurpose, Model};
 use crate::msg::Msg;
 use crate::place::ScreenId;
-use crate::screen::records::is_syntax;
+use crate::screen::records::filter_ends_in_keyword_prefix;
 use crate::update::command;
-use crate::update::pending_tab::PendingTab;
+use crate::update::pending_tab::PendingTabSwitch;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// A character that is in no phrase, row or key binding. It replaces input that had no effect.
-const WRONG: char = '\u{b7}';
+/// A character that is in no confirmation phrase, row or key binding. In recordings, it replaces input that had no
+/// effect.
+const PLACEHOLDER_CHAR: char = '\u{b7}';
 
-/// The number of pasted characters that are kept.
-const PASTED: usize = 4_096;
+/// The maximum number of pasted characters that a recording keeps.
+const MAX_PASTED_CHARS: usize = 4_096;
 
-/// Returns the key for the masked console. It leads to the same screen without revealing typed
+/// Returns the key press to send to the recording's masked console. It leads to the same screen without revealing typed
 /// text.
-pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord {
-    let Some(letter) = chord.typed() else {
+pub(super) fn mask_key_press(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord {
+    let Some(letter) = chord.typed_char() else {
         return chord;
     };
     let kept = |keep: bool, else_letter: char| {
         if keep {
             chord
         } else {
-            Chord::char(else_letter)
+            Chord::from_char(else_letter)
         }
     };
-    match field(real) {
+    match current_input_target(real) {
         // A first digit is kept if it may still open its tab.
-        InField::Box if real.starts_search(chord, now) => {
-            kept(PendingTab::of(real, chord, now).is_some(), 'x')
-        }
-        // An unbound letter may have been meant for another window.
-        InField::None | InField::Box => kept(
-            keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(),
-            WRONG,
+        InputTarget::Box if real.key_starts_ticket_search(chord, now) => kept(
+            PendingTabSwitch::from_digit_key(real, chord, now).is_some(),
+            'x',
         ),
-        InField::Ticket => chord,
-        InField::Free => Chord::char(hidden(letter)),
-        InField::Command(mut line) => {
+        // An unbound letter may have been meant for another window.
+        InputTarget::None | InputTarget::Box => kept(
+            keymap::command_for_key(
+                &real.active_key_scopes(now),
+                real.translate_custom_key(chord),
+            )
+            .is_some(),
+            PLACEHOLDER_CHAR,
+        ),
+        InputTarget::Ticket => chord,
+        InputTarget::Free => Chord::from_char(masked_char(letter)),
+        InputTarget::Command(mut line) => {
             let hash = line.text().starts_with("approve ") && letter.is_ascii_hexdigit();
-            line.key(chord);
-            let mut words = command::words(real).chain(no_delete::COMMANDS.iter().copied());
+            line.handle_key(chord);
+            let mut words =
+                command::command_names(real).chain(no_delete::DELETE_COMMANDS.iter().copied());
             kept(
                 hash || words.any(|word| word.starts_with(line.text())),
-                hidden(letter),
+                masked_char(letter),
             )
         }
         // Use the next letter of the masked phrase, because an id in it may be masked.
-        InField::Phrase if phrase_letter(real) == Some(letter) => {
-            Chord::char(phrase_letter(masked).unwrap_or(WRONG))
+        InputTarget::Phrase if next_confirmation_phrase_char(real) == Some(letter) => {
+            Chord::from_char(next_confirmation_phrase_char(masked).unwrap_or(PLACEHOLDER_CHAR))
         }
-        InField::Phrase => Chord::char(WRONG),
-        InField::Rows(screen, mut filter) => {
-            filter.key(chord);
+        InputTarget::Phrase => Chord::from_char(PLACEHOLDER_CHAR),
+        InputTarget::Rows(screen, mut filter) => {
+            filter.handle_key(chord);
             kept(
-                is_syntax(&real.world, filter.text()) || leaves_any(real, screen, filter.text()),
-                WRONG,
+                filter_ends_in_keyword_prefix(&real.world, filter.text())
+                    || filter_matches_any_row(real, screen, filter.text()),
+                PLACEHOLDER_CHAR,
             )
         }
     }
 }
 
-/// Returns the pasted text for the masked console.
-pub(super) fn paste(real: &Model, text: &str) -> String {
-    let text: String = text.chars().take(PASTED).collect();
-    match field(real) {
-        InField::Ticket => text,
-        InField::Free | InField::Box | InField::Command(_) => stand_in(&text),
-        InField::Rows(screen, mut filter) => {
+/// Returns the pasted text as the recording's masked console receives it.
+pub(super) fn mask_pasted_text(real: &Model, text: &str) -> String {
+    let text: String = text.chars().take(MAX_PASTED_CHARS).collect();
+    match current_input_target(real) {
+        InputTarget::Ticket => text,
+        InputTarget::Free | InputTarget::Box | InputTarget::Command(_) => masked_text(&text),
+        InputTarget::Rows(screen, mut filter) => {
             filter.paste(&text);
-            if leaves_any(real, screen, filter.text()) {
+            if filter_matches_any_row(real, screen, filter.text()) {
                 text
             } else {
-                nothing(&text)
+                placeholder_text(&text)
             }
         }
-        InField::None | InField::Phrase => nothing(&text),
+        InputTarget::None | InputTarget::Phrase => placeholder_text(&text),
     }
 }
 
 /// Whether any row of a list matches a filter.
-fn leaves_any(real: &Model, screen: ScreenId, filter: &str) -> bool {
+fn filter_matches_any_row(real: &Model, screen: ScreenId, filter: &str) -> bool {
     real.screens
-        .list(screen)
-        .is_some_and(|list| list.leaves_any(&real.world, filter))
+        .record_list(screen)
+        .is_some_and(|list| list.filter_matches_any_row(&real.world, filter))
 }
 
 /// Returns a placeholder text of the same length.
-fn nothing(text: &str) -> String {
-    text.chars().map(|_| WRONG).collect()
+fn placeholder_text(text: &str) -> String {
+    text.chars().map(|_| PLACEHOLDER_CHAR).collect()
 }
 
-/// Returns a masked text of the same shape.
-pub(super) fn stand_in(text: &str) -> String {
-    text.chars().map(hidden).collect()
+/// Returns the text with every letter and digit replaced by `x`, so that only its shape remains.
+pub(super) fn masked_text(text: &str) -> String {
+    text.chars().map(masked_char).collect()
 }
 
-fn hidden(letter: char) -> char {
+fn masked_char(letter: char) -> char {
     if letter.is_alphanumeric() {
         'x'
     } else if letter.is_ascii() && !letter.is_control() {
         letter
     } else {
-        WRONG
+        PLACEHOLDER_CHAR
     }
 }
 
 /// The field that receives a typed letter.
-enum InField {
+enum InputTarget {
     /// No field has the focus, so the letter is a key binding.
     None,
-    /// A filter. It is kept only while it matches rows, because those are visible anyway.
-    Rows(ScreenId, Field),
+    /// A list filter. Its text is left unmasked only while it matches rows, because those are visible anyway.
+    Rows(ScreenId, TextInputField),
     /// No field has the focus, but a paste goes into the find box.
     Box,
     /// Free text, such as a reason or an owner.
     Free,
-    /// The ticket or incident. It must match a pattern, and the audit log shows it to everyone.
+    /// The field for a ticket or incident id. Its text must match a pattern, and the audit log shows it to everyone.
     Ticket,
     Phrase,
     /// The command line. The command is kept and its arguments are masked, except for a plan's
     /// hash.
-    Command(Field),
+    Command(TextInputField),
 }
 
-fn field(model: &Model) -> InField {
+fn current_input_target(model: &Model) -> InputTarget {
     let focus = if let Some(Dialog::Acknowledge(dialog)) = &model.dialog {
-        dialog.form.focus()
+        dialog.form.focused_field_name()
     } else {
-        model.plan().and_then(|plan| plan.steps.focus())
+        model
+            .plan_dialog()
+            .and_then(|plan| plan.steps.focused_field_name())
     };
     match (&model.line, focus) {
         (Some(line), _) => match line.typing {
-            Typing::Filter(_) => InField::Rows(model.place.screen(), line.field.clone()),
-            Typing::Command(_) => InField::Command(line.field.clone()),
-            Typing::Find => InField::Free,
+            LineInputPurpose::Filter(_) => {
+                InputTarget::Rows(model.place.screen(), line.field.clone())
+            }
+            LineInputPurpose::Command(_) => InputTarget::Command(line.field.clone()),
+            LineInputPurpose::Find => InputTarget::Free,
         },
-        (None, Some(FieldName::Reason | FieldName::Remark | FieldName::Owner)) => InField::Free,
-        (None, Some(FieldName::Ticket | FieldName::Incident)) => InField::Ticket,
-        (None, Some(FieldName::Phrase)) => InField::Phrase,
-        (None, None) if model.is_browsing() && model.place.takes_search_text() => InField::Box,
-        (None, None) => InField::None,
+        (None, Some(FieldName::Reason | FieldName::Remark | FieldName::Owner)) => InputTarget::Free,
+        (None, Some(FieldName::Ticket | FieldName::Incident)) => InputTarget::Ticket,
+        (None, Some(FieldName::Phrase)) => InputTarget::Phrase,
+        (None, None) if model.has_no_dialog_or_prompt() && model.place.takes_search_text() => {
+            InputTarget::Box
+        }
+        (None, None) => InputTarget::None,
     }
 }
 
 /// Returns the next letter of the confirmation phrase.
-fn phrase_letter(model: &Model) -> Option<char> {
-    let plan = model.plan()?;
-    plan.phrase()?
-        .shown()
-        .strip_prefix(plan.steps.form.text(FieldName::Phrase))?
+fn next_confirmation_phrase_char(model: &Model) -> Option<char> {
+    let plan = model.plan_dialog()?;
+    plan.confirmation_phrase()?
+        .display_text()
+        .strip_prefix(plan.steps.form.field_text(FieldName::Phrase))?
         .chars()
         .next()
 }
 
 /// The record that Enter on the command line is about to open.
-pub(super) fn opens(model: &Model, msg: &Msg) -> Option<RecordId> {
-    let is_enter = matches!(msg, Msg::Key(chord) if *chord == Chord::plain(Key::Enter));
+pub(super) fn record_opened_by_command(model: &Model, msg: &Msg) -> Option<RecordId> {
+    let is_enter = matches!(msg, Msg::Key(chord) if *chord == Chord::without_modifier(Key::Enter));
     let line = model
         .line
         .as_ref()
-        .filter(|line| is_enter && matches!(line.typing, Typing::Command(_)))?;
-    command::opened(line.field.text())
+        .filter(|line| is_enter && matches!(line.typing, LineInputPurpose::Command(_)))?;
+    command::parse_open_command(line.field.text())
 }

@@ -3,26 +3,26 @@
 
 use ratatui::layout::Rect;
 
-use super::ticket::Search;
-use crate::effect::{Effect, TicketWish};
-use crate::keys::keymap::{AppCommand, Command, RowCommand, TicketCommand};
-use crate::list::{Cursor as _, moved};
-use crate::out::Out;
+use super::ticket::SearchMatchDetails;
+use crate::effect::{Effect, SupportScreenRequest};
+use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
+use crate::list::{Cursor as _, position_after_motion};
+use crate::out::UiRequests;
 use crate::place::{Place, ScreenId};
-use crate::ui::widgets::panel::{last_row, scrolled};
-use crate::ui::widgets::rows::not_known;
+use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
+use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Canvas, Line};
-use crate::world::team::Seat;
-use crate::world::{Acting, World};
+use crate::world::team::ConsoleUserRole;
+use crate::world::{ConsoleData, WriteMode};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
-use triage::candidates::Candidate;
+use triage::candidates::PaymentSearchMatch;
 use triage::case::Case;
-use triage::inquiry::CaseLookUp;
-use triage::others::Other;
+use triage::inquiry::TicketProviderLookups;
+use triage::others::AffectedPurchase;
 use triage::reply;
-use triage::verdict::{Cause, Triage};
+use triage::verdict::{Cause, SupportCaseVerdict};
 
 mod charges;
 mod customer;
@@ -32,23 +32,23 @@ mod labels;
 mod others;
 mod view;
 
-use judge::Answered;
-use others::Others;
+use judge::SupportCaseWithVerdict;
+use others::SimilarCaseList;
 
-/// The maximum number of a case's records that are read in full and looked up together.
-const MOST_RECORDS: usize = 25;
+/// The maximum number of records in a support case that are read in full and looked up together.
+const MAX_RECORDS_PER_SUPPORT_CASE: usize = 25;
 
 #[derive(Debug, Default)]
-enum LookUp {
+enum SupportLookUpState {
     #[default]
     NotStarted,
     Running,
-    Done(CaseLookUp),
+    Done(TicketProviderLookups),
     Failed(String),
 }
 
-impl LookUp {
-    fn result(&self) -> Option<&CaseLookUp> {
+impl SupportLookUpState {
+    fn result(&self) -> Option<&TicketProviderLookups> {
         match self {
             Self::Done(result) => Some(result),
             Self::NotStarted | Self::Running | Self::Failed(_) => None,
@@ -57,28 +57,28 @@ impl LookUp {
 }
 
 #[derive(Debug, Default)]
-pub struct AnswerScreenState {
+pub struct SupportVerdictPageState {
     /// How a search found the record, if one did.
-    search: Search,
-    /// The look-up that was started when the ticket opened.
-    look_up: LookUp,
+    search: SearchMatchDetails,
+    /// The state of the provider look-up that was started when the support ticket opened.
+    look_up: SupportLookUpState,
     /// The payments of the same customer, once they were read.
-    customer: Option<Result<Vec<Candidate>, String>>,
-    /// The case of the record that is open.
-    answered: Option<Box<Answered>>,
-    /// The error from the last attempt to read the case.
+    customer: Option<Result<Vec<PaymentSearchMatch>, String>>,
+    /// The support case of the open record, with its verdict.
+    answered: Option<Box<SupportCaseWithVerdict>>,
+    /// The error from the last attempt to read the support case.
     trouble: Option<String>,
-    /// The index of the reply's language among the team's languages.
+    /// The index of the customer reply's language among the team's languages.
     language: usize,
     /// The first row that is shown.
     pub from: usize,
-    /// Other cases with the same cause, while their list is shown.
-    others: Option<Others>,
+    /// Other support cases with the same cause, while their list is shown.
+    others: Option<SimilarCaseList>,
 }
 
-impl AnswerScreenState {
+impl SupportVerdictPageState {
     /// Resets the page for a record that was opened.
-    pub fn open(&mut self, id: &RecordId, search: Search) {
+    pub fn reset_for_record(&mut self, id: &RecordId, search: SearchMatchDetails) {
         let answered = self.answered.take().filter(|answered| answered.id == *id);
         *self = Self {
             search,
@@ -88,24 +88,35 @@ impl AnswerScreenState {
         };
     }
 
-    /// Starts the look-up of a ticket that was opened, and the search for its customer's payments.
-    pub fn ask_provider(&mut self, world: &World, id: RecordId) -> [Effect; 2] {
-        self.look_up = LookUp::Running;
-        self.judge_again(world);
-        [TicketWish::LookUp(id.clone()), TicketWish::Customer(id)].map(Effect::Ticket)
+    /// Starts the provider look-up for a support ticket that was opened, and the search for its customer's payments.
+    pub fn start_provider_lookup(&mut self, world: &ConsoleData, id: RecordId) -> [Effect; 2] {
+        self.look_up = SupportLookUpState::Running;
+        self.recompute_verdict(world);
+        [
+            SupportScreenRequest::LookUp(id.clone()),
+            SupportScreenRequest::Customer(id),
+        ]
+        .map(Effect::Ticket)
     }
 
-    pub fn on_look_up(&mut self, world: &World, result: Result<CaseLookUp, StoreError>) {
-        self.look_up = result.map_or_else(|why| LookUp::Failed(why.to_string()), LookUp::Done);
-        self.judge_again(world);
+    pub fn on_look_up_result(
+        &mut self,
+        world: &ConsoleData,
+        result: Result<TicketProviderLookups, StoreError>,
+    ) {
+        self.look_up = result.map_or_else(
+            |why| SupportLookUpState::Failed(why.to_string()),
+            SupportLookUpState::Done,
+        );
+        self.recompute_verdict(world);
     }
 
-    pub fn on_customer(&mut self, payments: Result<Vec<Candidate>, StoreError>) {
+    pub fn on_customer_payments(&mut self, payments: Result<Vec<PaymentSearchMatch>, StoreError>) {
         self.customer = Some(payments.map_err(|why| why.to_string()));
     }
 
-    /// Returns the reason why there is no reply to copy.
-    pub fn why_no_reply(&self) -> Option<&'static str> {
+    /// Returns the reason why there is no customer reply to copy.
+    pub fn why_no_customer_reply(&self) -> Option<&'static str> {
         if self.others.is_some() {
             None
         } else if self.search.weakness.is_some() {
@@ -113,80 +124,92 @@ impl AnswerScreenState {
                 "There is no reply, because this may be another customer. Ask for the order number.",
             )
         } else {
-            matches!(self.look_up, LookUp::Running)
+            matches!(self.look_up, SupportLookUpState::Running)
                 .then_some("There is no reply until the provider has responded.")
         }
     }
 
     /// Whether the footer offers a key on this page.
-    pub fn offers(&self, world: &World, command: Command) -> bool {
+    pub fn footer_offers_command(&self, world: &ConsoleData, command: Command) -> bool {
         if command == Command::App(AppCommand::Actions) {
-            return world.setup.team.seat == Seat::OnCall || world.setup.acting == Acting::On;
+            return world.setup.team.seat == ConsoleUserRole::OnCall
+                || world.setup.acting == WriteMode::On;
         }
         let is_about_reply = command == Command::App(AppCommand::Copy)
-            || command == Command::Ticket(TicketCommand::Language);
-        !is_about_reply || self.why_no_reply().is_none()
+            || command == Command::Ticket(SupportCaseCommand::Language);
+        !is_about_reply || self.why_no_customer_reply().is_none()
     }
 
     /// The name of the page: the order's number where there is one.
     pub fn title(&self, id: &RecordId) -> String {
-        let mut orders = self.triage().into_iter().flat_map(|triage| &triage.orders);
+        let mut orders = self
+            .case_verdict()
+            .into_iter()
+            .flat_map(|triage| &triage.orders);
         let code = orders.find_map(|order| order.order_code.as_ref());
         code.map_or_else(|| id.to_string(), |code| format!("order {code}"))
     }
 
-    /// Returns the open record, or the one under the cursor in the list of other cases.
-    pub fn target<'a>(&'a self, open: &'a RecordId) -> Option<&'a RecordId> {
+    /// Returns the open record, or the one under the cursor in the list of support cases with the same cause.
+    pub fn selected_record_id<'a>(&'a self, open: &'a RecordId) -> Option<&'a RecordId> {
         self.others
             .as_ref()
             .map_or(Some(open), |others| others.list.cursor()?.0.as_ref())
     }
 
-    pub fn triage(&self) -> Option<&Triage> {
+    pub fn case_verdict(&self) -> Option<&SupportCaseVerdict> {
         Some(&self.answered.as_ref()?.triage)
     }
 
-    pub fn read_at(&self) -> Option<Instant> {
+    pub fn case_read_time(&self) -> Option<Instant> {
         Some(self.answered.as_ref()?.read_at)
     }
 
-    /// Recomputes the verdict with the newest reads and look-ups.
-    pub fn judge_again(&mut self, world: &World) {
+    /// Recomputes the support case's verdict from the newest database reads and provider look-ups.
+    pub fn recompute_verdict(&mut self, world: &ConsoleData) {
         let look_up = self.look_up.result();
-        self.answered = self
-            .answered
-            .take()
-            .map(|old| Box::new(Answered::new(world, old.id, old.read, old.read_at, look_up)));
+        self.answered = self.answered.take().map(|old| {
+            Box::new(SupportCaseWithVerdict::new(
+                world,
+                old.id,
+                old.read,
+                old.read_at,
+                look_up,
+            ))
+        });
     }
 
-    pub fn on_case(
+    pub fn on_support_case_loaded(
         &mut self,
-        world: &World,
+        world: &ConsoleData,
         id: RecordId,
         read: Result<Option<Box<Case>>, StoreError>,
         now: Now,
-    ) -> Out {
+    ) -> UiRequests {
         let Ok(Some(read)) = read else {
             self.trouble = Some(read.err().map_or_else(
                 || "the database no longer has any data about this record".into(),
                 |why| why.to_string(),
             ));
-            return Out::none();
+            return UiRequests::none();
         };
         // Read every record of the case in full, so that they can be looked up together.
         let unread = read
-            .keys_to_ask()
+            .keys_to_look_up()
             .into_iter()
             .filter(|other| *other != id && !world.records.contains_key(other));
-        let out = Out::none().and(unread.take(MOST_RECORDS).map(Effect::Open));
-        let read_at = read.now.unwrap_or_else(|| world.db_now(now));
+        let out = UiRequests::none()
+            .with_effects(unread.take(MAX_RECORDS_PER_SUPPORT_CASE).map(Effect::Open));
+        let read_at = read
+            .now
+            .unwrap_or_else(|| world.database_time_for_ages(now));
         let read = Case {
             found: vec![id.clone()],
             asked: self.search.text.clone().or(read.asked),
             ..*read
         };
         (self.answered, self.trouble) = (
-            Some(Box::new(Answered::new(
+            Some(Box::new(SupportCaseWithVerdict::new(
                 world,
                 id,
                 read,
@@ -198,29 +221,29 @@ impl AnswerScreenState {
         out
     }
 
-    pub fn on_others(
+    pub fn on_similar_cases(
         &mut self,
         cause: Cause,
         since: Instant,
-        found: Result<Vec<Other>, StoreError>,
+        found: Result<Vec<AffectedPurchase>, StoreError>,
     ) {
         if let Some(others) = &mut self.others {
-            others.take(cause, since, found);
+            others.store_search_result(cause, since, found);
         }
     }
 
-    /// Returns the records of the case that were read, if there are several.
-    pub fn several(&self, world: &World) -> Option<Vec<RecordId>> {
+    /// Returns the ids of the support case's records that have been read, if there are several.
+    pub fn loaded_record_ids_if_several(&self, world: &ConsoleData) -> Option<Vec<RecordId>> {
         let case = &self
             .answered
             .as_ref()
             .filter(|_| self.others.is_none())?
             .case;
-        let keys = case.keys_to_ask();
-        let keys = keys.iter().filter(|id| !case.is_other_method(id));
+        let keys = case.keys_to_look_up();
+        let keys = keys.iter().filter(|id| !case.is_offline_payment_key(id));
         let read = keys
             .filter_map(|id| world.records.get(id))
-            .take(MOST_RECORDS);
+            .take(MAX_RECORDS_PER_SUPPORT_CASE);
         Some(
             read.map(|facts| facts.detail.record.id.clone())
                 .collect::<Vec<_>>(),
@@ -229,14 +252,18 @@ impl AnswerScreenState {
     }
 
     /// Returns the text that `y` copies: the reply for the customer, or the list of other cases.
-    pub fn copied(&self, world: &World) -> Option<String> {
+    pub fn clipboard_text(&self, world: &ConsoleData) -> Option<String> {
         let (answered, language) = (
             self.answered.as_ref()?,
-            world.setup.team.languages.nth(self.language),
+            world
+                .setup
+                .team
+                .languages
+                .language_at_wrapped_index(self.language),
         );
         Some(self.others.as_ref().map_or_else(
-            || reply::customer(&answered.case, &answered.triage, language),
-            Others::text,
+            || reply::customer_reply_text(&answered.case, &answered.triage, language),
+            SimilarCaseList::clipboard_text,
         ))
     }
 
@@ -249,85 +276,112 @@ impl AnswerScreenState {
 
     pub fn on_command(
         &mut self,
-        world: &World,
+        world: &ConsoleData,
         (id, from): (&RecordId, ScreenId),
         command: RowCommand,
         now: Now,
-    ) -> Option<Out> {
-        match (command, self.target(id).cloned(), &mut self.others) {
+    ) -> Option<UiRequests> {
+        match (
+            command,
+            self.selected_record_id(id).cloned(),
+            &mut self.others,
+        ) {
             (RowCommand::Move(motion), _, Some(others)) => {
-                others.list.go(motion, world.page_rows());
+                others.list.go(motion, world.rows_per_page());
             }
             (RowCommand::Move(motion), _, None) => {
-                let last = last_row(&self.lines(world, world.size.0), world.size);
-                self.from = moved(self.from, motion, world.page_rows(), last);
+                let last = max_scroll_offset(&self.lines(world, world.size.0), world.size);
+                self.from = position_after_motion(self.from, motion, world.rows_per_page(), last);
             }
             (RowCommand::Enter, None, _) => {
-                return Some(Out::info(
+                return Some(UiRequests::info_notice(
                     "This row has only a provider id, so there is no record to open.",
                     now,
                 ));
             }
-            (RowCommand::Enter, Some(id), None) => return Some(Out::to(Place::Record(id, from))),
+            (RowCommand::Enter, Some(id), None) => {
+                return Some(UiRequests::navigate_to(Place::Record(id, from)));
+            }
             (RowCommand::Enter, Some(other), _) if other != *id => {
-                return Some(Out::to(Place::Ticket(other, from)));
+                return Some(UiRequests::navigate_to(Place::Ticket(other, from)));
             }
             (RowCommand::Enter | RowCommand::Back, _, Some(_)) => self.others = None,
             _ => return None,
         }
-        Some(Out::none())
+        Some(UiRequests::none())
     }
 
-    pub fn on_ticket_command(&mut self, world: &World, command: TicketCommand, now: Now) -> Out {
+    pub fn on_ticket_command(
+        &mut self,
+        world: &ConsoleData,
+        command: SupportCaseCommand,
+        now: Now,
+    ) -> UiRequests {
         let Some(answered) = &self.answered else {
-            return Out::caution("There is no verdict yet.", now);
+            return UiRequests::caution_notice("There is no verdict yet.", now);
         };
-        let language = world.setup.team.languages.nth(self.language);
+        let language = world
+            .setup
+            .team
+            .languages
+            .language_at_wrapped_index(self.language);
         match (command, &self.others, answered.triage.cause) {
-            (TicketCommand::Facts, Some(others), _) => Effect::Copy(others.text()).into(),
-            (TicketCommand::Facts, None, _) => {
-                Effect::Copy(files::facts(answered, self.search.weakness, now)).into()
+            (SupportCaseCommand::Facts, Some(others), _) => {
+                Effect::Copy(others.clipboard_text()).into()
             }
-            (TicketCommand::Export, None, _) if let Some(why) = self.why_no_reply() => {
-                Out::caution(why, now)
+            (SupportCaseCommand::Facts, None, _) => {
+                Effect::Copy(files::on_call_message(answered, self.search.weakness, now)).into()
             }
-            (TicketCommand::Export, Some(others), _) => {
-                Effect::Export(others.sheet().files(now)).into()
+            (SupportCaseCommand::Export, None, _)
+                if let Some(why) = self.why_no_customer_reply() =>
+            {
+                UiRequests::caution_notice(why, now)
             }
-            (TicketCommand::Export, None, _) => {
-                Effect::Export(files::export(answered, language, now)).into()
+            (SupportCaseCommand::Export, Some(others), _) => {
+                Effect::Export(others.export_sheet().export_files(now)).into()
             }
-            (TicketCommand::Refunds, Some(others), _) => others.refunds(&answered.id, now),
-            (TicketCommand::Others | TicketCommand::Refunds, before, Some(cause)) => {
-                let others = Others::after(before.as_ref(), cause, world.db_now(now));
-                self.others.insert(others).query().into()
+            (SupportCaseCommand::Export, None, _) => {
+                Effect::Export(files::support_case_export_files(answered, language, now)).into()
             }
-            (TicketCommand::Others | TicketCommand::Refunds, _, None) => Out::info(
-                "No cause was identified, so similar cases cannot be searched for.",
-                now,
-            ),
-            (TicketCommand::Language, ..) => {
+            (SupportCaseCommand::Refunds, Some(others), _) => {
+                others.request_refund_sheet(&answered.id, now)
+            }
+            (SupportCaseCommand::Others | SupportCaseCommand::Refunds, before, Some(cause)) => {
+                let others = SimilarCaseList::with_next_time_window(
+                    before.as_ref(),
+                    cause,
+                    world.database_time_for_ages(now),
+                );
+                self.others.insert(others).search_effect().into()
+            }
+            (SupportCaseCommand::Others | SupportCaseCommand::Refunds, _, None) => {
+                UiRequests::info_notice(
+                    "No cause was identified, so similar cases cannot be searched for.",
+                    now,
+                )
+            }
+            (SupportCaseCommand::Language, ..) => {
                 self.language += 1;
-                Out::none()
+                UiRequests::none()
             }
-            (TicketCommand::Verdict, ..) => Out::none(),
+            (SupportCaseCommand::Verdict, ..) => UiRequests::none(),
         }
     }
 
-    fn lines(&self, world: &World, width: u16) -> Vec<Line> {
+    fn lines(&self, world: &ConsoleData, width: u16) -> Vec<Line> {
         match &self.answered {
-            Some(answered) => view::lines(world, self, answered, width.into()),
-            None => vec![not_known(
+            Some(answered) => view::support_verdict_page_lines(world, self, answered, width.into()),
+            None => vec![data_unavailable_line(
                 "the answer",
                 self.trouble.as_deref().unwrap_or("loading"),
             )],
         }
     }
 
-    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         match &self.others {
-            Some(others) => others.view(world, canvas, area),
-            None => scrolled(canvas, area, &self.lines(world, area.width), self.from),
+            Some(others) => others.draw_case_list(world, canvas, area),
+            None => draw_scrolled_lines(canvas, area, &self.lines(world, area.width), self.from),
         }
     }
 }

@@ -12,19 +12,19 @@ use ratatui::layout::Rect;
 use crate::keys::keymap::Motion;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{ListState, Reading};
-use crate::out::{Open, Out};
-use crate::place::{Focus, ScreenId};
+use crate::list::{FreezeRowOrder, ListState};
+use crate::out::{DialogToOpen, UiRequests};
+use crate::place::{ScreenFocusTarget, ScreenId};
 use crate::retry_text;
-use crate::sheet::Sheet;
-use crate::tab::{Name, Screen};
-use crate::ui::layout::{bottom, top};
-use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::rows::{self, not_known, sentence};
-use crate::ui::widgets::table::Form;
+use crate::sheet::ExportSheet;
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::layout::{split_bottom, split_top};
+use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
+use crate::ui::widgets::table::TableLayout;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
-use monitor::approvals::waiting;
+use crate::world::ConsoleData;
+use monitor::approvals::requests_awaiting_approval;
 use monitor::snapshot::Snapshot;
 use payments::ids::{ApprovalId, LogId, RecordId};
 use payments::time::{Now, age, format_duration};
@@ -32,8 +32,8 @@ use payments::time::{Now, age, format_duration};
 mod asked;
 mod entries;
 
-const NAME: Name = Name {
-    id: ScreenId::LOG,
+const AUDIT_TAB_INFO: ScreenInfo = ScreenInfo {
+    id: ScreenId::AUDIT_LOG,
     titles: ["Log", "Log"],
     word: "audit",
     says: "Log: approval requests, and who did or tried what",
@@ -45,25 +45,25 @@ const NAME: Name = Name {
     ],
 };
 
-/// One line of the screen.
+/// One row of the Log screen: an approval request or an audit log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Row {
+pub enum AuditRow {
     /// A request for approval.
     Asked(ApprovalId),
     /// An entry of the audit log.
     Logged(LogId),
 }
 
-/// Requests, entries and the cursor.
+/// The state of the Log screen: the approval requests, the audit log entries and the cursor.
 #[derive(Debug, Clone, Default)]
 pub struct AuditScreenState {
-    /// Requests first, then entries.
-    pub list: ListState<Row>,
+    /// The rows of the screen: approval requests first, then audit log entries.
+    pub list: ListState<AuditRow>,
 }
 
 impl Screen for AuditScreenState {
-    fn name(&self) -> Name {
-        NAME
+    fn name(&self) -> ScreenInfo {
+        AUDIT_TAB_INFO
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
@@ -71,30 +71,37 @@ impl Screen for AuditScreenState {
     }
 
     /// Moves the cursor to the newest row, because an old position would hide what happened since.
-    fn focus(&mut self, _: &World, _: Focus) {
+    fn focus(&mut self, _: &ConsoleData, _: ScreenFocusTarget) {
         self.list.go(Motion::First, 1);
     }
 
-    fn sheet(&self, world: &World, _: Now) -> Option<Sheet> {
-        Some(Sheet::from_table(
+    fn sheet(&self, world: &ConsoleData, _: Now) -> Option<ExportSheet> {
+        Some(ExportSheet::from_table(
             "log",
-            entries::COLUMNS,
-            world.snapshot()?.log.value()?.iter().map(entries::cells),
+            entries::LOG_ENTRY_COLUMNS,
+            world
+                .snapshot()?
+                .log
+                .value()?
+                .iter()
+                .map(entries::log_entry_export_cells),
         ))
     }
 
-    fn target(&self, world: &World) -> Option<RecordId> {
+    fn target(&self, world: &ConsoleData) -> Option<RecordId> {
         match *self.list.cursor()? {
-            Row::Asked(number) => Some(asked::request(world, number)?.id.clone()),
-            Row::Logged(id) => entries::entry(world, id)?.target.clone(),
+            AuditRow::Asked(number) => {
+                Some(asked::find_approval_request(world, number)?.id.clone())
+            }
+            AuditRow::Logged(id) => entries::find_log_entry(world, id)?.target.clone(),
         }
     }
 
     /// Returns the number of plans that wait for approval.
-    fn count(&self, world: &World) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, Role) {
         let waits = world
             .snapshot()
-            .and_then(waiting)
+            .and_then(requests_awaiting_approval)
             .map_or(0, |waiting| waiting.len());
         if waits == 0 {
             (String::new(), Role::Normal)
@@ -103,11 +110,13 @@ impl Screen for AuditScreenState {
         }
     }
 
-    fn sync(&mut self, world: &World, reading: Reading) {
+    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
         let Some(snapshot) = world.snapshot() else {
             return;
         };
-        let requests = asked::order(snapshot).into_iter().map(Row::Asked);
+        let requests = asked::sorted_approval_request_ids(snapshot)
+            .into_iter()
+            .map(AuditRow::Asked);
         let log = snapshot.log.value().into_iter().flatten();
         // Show new requests and the operator's own entries at once, because someone is waiting for
         // them.
@@ -116,32 +125,37 @@ impl Screen for AuditScreenState {
             .filter(|entry| entry.operator.as_ref() == Some(&world.setup.context.operator));
         let mut awaited = requests
             .clone()
-            .chain(own.map(|entry| Row::Logged(entry.id)));
-        let reading = if awaited.all(|row| self.list.order().contains(&row)) {
+            .chain(own.map(|entry| AuditRow::Logged(entry.id)));
+        let reading = if awaited.all(|row| self.list.row_order().contains(&row)) {
             reading
         } else {
-            Reading::No
+            FreezeRowOrder::No
         };
-        self.list.sync(
+        self.list.sync_rows(
             requests
-                .chain(log.map(|entry| Row::Logged(entry.id)))
+                .chain(log.map(|entry| AuditRow::Logged(entry.id)))
                 .collect(),
             reading,
         );
     }
 
-    fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
-        let (RowCommand::Enter, Row::Asked(number)) = (command, self.list.cursor()?) else {
+    fn on_command(
+        &mut self,
+        world: &ConsoleData,
+        command: RowCommand,
+        _: Now,
+    ) -> Option<UiRequests> {
+        let (RowCommand::Enter, AuditRow::Asked(number)) = (command, self.list.cursor()?) else {
             return None;
         };
-        Some(Open::Approval(self.target(world)?, *number).into())
+        Some(DialogToOpen::Approval(self.target(world)?, *number).into())
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            canvas.line(
+            canvas.draw_line(
                 area,
-                &not_known("the audit log", "no data from the database yet"),
+                &data_unavailable_line("the audit log", "no data from the database yet"),
             );
             return;
         };
@@ -150,101 +164,123 @@ impl Screen for AuditScreenState {
             Line::plain(
                 " Audit log: append-only, newest first. Times are from the database's clock.",
             ),
-            escalated(world, snapshot, now),
+            escalations_summary_line(world, snapshot, now),
         ];
-        lines.extend(retry_text::list_lines(world, now));
-        if let Some(why) = snapshot.approvals.unanswered() {
-            lines.push(not_known("pending approval requests", why));
+        lines.extend(retry_text::retry_request_list_lines(world, now));
+        if let Some(why) = snapshot.approvals.not_known_reason() {
+            lines.push(data_unavailable_line("pending approval requests", why));
         }
-        lines.extend(rows::arrived(state.arrived(), "entry", "entries"));
-        let rest = sentence(canvas, area, &lines);
-        let requests: Vec<Row> = state
-            .order()
+        lines.extend(rows::new_rows_notice(
+            state.hidden_new_row_count(),
+            "entry",
+            "entries",
+        ));
+        let rest = draw_screen_summary(canvas, area, &lines);
+        let requests: Vec<AuditRow> = state
+            .row_order()
             .iter()
             .copied()
-            .filter(|row| matches!(row, Row::Asked(_)))
+            .filter(|row| matches!(row, AuditRow::Asked(_)))
             .collect();
-        let log: Vec<Row> = state
-            .order()
+        let log: Vec<AuditRow> = state
+            .row_order()
             .iter()
             .copied()
-            .filter(|row| matches!(row, Row::Logged(_)))
+            .filter(|row| matches!(row, AuditRow::Logged(_)))
             .collect();
-        let (body, detail) = bottom(rest, if rest.height > 10 { 6 } else { 0 });
-        let (first, second) = top(
+        let (body, detail) = split_bottom(rest, if rest.height > 10 { 6 } else { 0 });
+        let (first, second) = split_top(
             body,
-            room_for(requests.len(), body.height, rows::form(area)),
+            approval_table_height(
+                requests.len(),
+                body.height,
+                rows::table_layout_for_area(area),
+            ),
         );
-        let at = state.position();
-        let request = |row: &Row| match row {
-            Row::Asked(number) => {
-                asked::request(world, *number).map(|one| asked::cells(world, one, now))
-            }
-            Row::Logged(_) => None,
+        let at = state.cursor_index();
+        let request = |row: &AuditRow| match row {
+            AuditRow::Asked(number) => asked::find_approval_request(world, *number)
+                .map(|one| asked::approval_request_cells(world, one, now)),
+            AuditRow::Logged(_) => None,
         };
         if !requests.is_empty() {
-            let inside = top(first, first.height.saturating_sub(1)).0;
-            rows::draw(
+            let inside = split_top(first, first.height.saturating_sub(1)).0;
+            rows::draw_list_rows(
                 canvas,
                 inside,
-                asked::COLUMNS,
+                asked::APPROVAL_COLUMNS,
                 (&requests, at.filter(|at| *at < requests.len())),
                 request,
             );
         }
         if snapshot.log.value().is_none() {
-            rows::instead(canvas, second, "the audit log", snapshot.log.why_not());
+            rows::draw_unavailable_reason(
+                canvas,
+                second,
+                "the audit log",
+                snapshot.log.missing_value_reason(),
+            );
         } else if log.is_empty() {
-            canvas.line(
+            canvas.draw_line(
                 second,
                 &Line::plain("   The audit log has no actions or refusals yet."),
             );
         } else {
-            let entry = |row: &Row| match row {
-                Row::Logged(id) => entries::entry(world, *id).map(|one| entries::shown(world, one)),
-                Row::Asked(_) => None,
+            let entry = |row: &AuditRow| match row {
+                AuditRow::Logged(id) => entries::find_log_entry(world, *id)
+                    .map(|one| entries::log_entry_screen_cells(world, one)),
+                AuditRow::Asked(_) => None,
             };
             let selected = at.and_then(|at| at.checked_sub(requests.len()));
-            let columns = entries::COLUMNS.get(1..).unwrap_or_default();
-            rows::draw(canvas, second, columns, (&log, selected), entry);
+            let columns = entries::LOG_ENTRY_COLUMNS.get(1..).unwrap_or_default();
+            rows::draw_list_rows(canvas, second, columns, (&log, selected), entry);
         }
         let message = match state.cursor() {
-            Some(Row::Asked(number)) => asked::request(world, *number).map(asked::detail_lines),
-            Some(Row::Logged(id)) => entries::entry(world, *id).map(entries::detail_lines),
+            Some(AuditRow::Asked(number)) => asked::find_approval_request(world, *number)
+                .map(asked::approval_request_detail_lines),
+            Some(AuditRow::Logged(id)) => {
+                entries::find_log_entry(world, *id).map(entries::log_entry_detail_lines)
+            }
             None => None,
         };
         if let Some(message) = message {
             let mut lines = vec![Line::empty()];
-            lines.extend(wrapped(&message, usize::from(detail.width), canvas));
-            canvas.lines(detail, &lines);
+            lines.extend(wrap_lines(&message, usize::from(detail.width), canvas));
+            canvas.draw_lines(detail, &lines);
         }
     }
 }
 
-/// Returns the height for the requests, their header and a gap, up to half of the space.
-fn room_for(requests: usize, height: u16, form: Form) -> u16 {
+/// Returns the height for the table of approval requests, its header and a gap, up to half of the space.
+fn approval_table_height(requests: usize, height: u16, form: TableLayout) -> u16 {
     if requests == 0 {
         return 0;
     }
     let rows = u16::try_from(requests).unwrap_or(u16::MAX);
     let wanted = match form {
-        Form::Rows => rows.saturating_add(2),
-        Form::Cards => rows.saturating_mul(2).saturating_add(1),
+        TableLayout::Rows => rows.saturating_add(2),
+        TableLayout::Cards => rows.saturating_mul(2).saturating_add(1),
     };
     wanted.min((height / 2).max(4))
 }
 
-fn escalated(world: &World, snapshot: &Snapshot, now: Now) -> Line {
+fn escalations_summary_line(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Line {
     match snapshot.escalated.value() {
-        None => not_known(
+        None => data_unavailable_line(
             "what was escalated",
-            snapshot.escalated.why_not().unwrap_or_default(),
+            snapshot
+                .escalated
+                .missing_value_reason()
+                .unwrap_or_default(),
         ),
         Some(list) if list.is_empty() => Line::new(Role::Dim, " No escalation is waiting."),
         Some(list) => {
             let oldest = list.iter().map(|h| h.at).min();
             let oldest = oldest.map_or_else(String::new, |at| {
-                format!(", oldest {}", format_duration(age(at, world.db_now(now))))
+                format!(
+                    ", oldest {}",
+                    format_duration(age(at, world.database_time_for_ages(now)))
+                )
             });
             let first = list.first().map_or_else(String::new, |h| {
                 let owner = h
@@ -253,7 +289,7 @@ fn escalated(world: &World, snapshot: &Snapshot, now: Now) -> Line {
                     .map_or_else(|| "anyone".into(), ToString::to_string);
                 format!(
                     " {} from {} to {owner}: {}",
-                    world.name_of(&h.id),
+                    world.payment_display_label(&h.id),
                     h.by,
                     h.note
                 )
@@ -262,7 +298,7 @@ fn escalated(world: &World, snapshot: &Snapshot, now: Now) -> Line {
                 Role::Caution,
                 format!(" ! {} escalated and not claimed{oldest}.", list.len()),
             )
-            .then(first)
+            .append_plain(first)
         }
     }
 }

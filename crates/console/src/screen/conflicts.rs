@@ -8,41 +8,41 @@
 use ratatui::layout::Rect;
 
 use crate::list::Cursor;
-use crate::list::{ListState, Reading};
+use crate::list::{FreezeRowOrder, ListState};
 use crate::place::{ScreenId, TimeFormat};
-use crate::sheet::Sheet;
-use crate::tab::{Name, Screen};
-use crate::ui::widgets::rows::{self, not_known, sentence, span};
+use crate::sheet::ExportSheet;
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
-use crate::world::World;
-use monitor::snapshot::{Offender, Snapshot};
+use crate::world::ConsoleData;
+use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::Answer;
 use payments::ids::{Key, RecordId, Scope};
-use payments::rates::Origin;
-use payments::rule::{Breach, RuleReport};
-use payments::time::{Now, Seconds, age, format_duration, since};
+use payments::rates::HttpResponseDataSource;
+use payments::rule::{RuleReport, RuleViolation};
+use payments::time::{Now, Seconds, age, format_duration, format_hh_mm_dated_unless_today};
 
-const NAME: Name = Name {
-    id: ScreenId::CONFLICTS,
+const CONFLICTS_TAB_INFO: ScreenInfo = ScreenInfo {
+    id: ScreenId::KEY_CONFLICTS,
     titles: ["Conflicts", "409/422"],
     word: "conflicts",
     says: "Conflicts: 409 (key in use) and 422 (key reused with other content)",
     queries: &["get_offenders", "get_rates"],
 };
 
-/// The rule that an honest retry is never refused; its file is in `queries/*/rules`.
-const HONEST_RETRY: &str = "I15";
+/// The id of the rule that an identical retry is never refused. The rule's file is in `queries/*/rules`.
+const IDENTICAL_RETRY_RULE_ID: &str = "I15";
 
-/// The identity of a row.
-pub type Id = (Scope, String, Option<Key>);
+/// Identifies a row of the Conflicts screen by its scope, route and idempotency key.
+pub type ConflictRowId = (Scope, String, Option<Key>);
 
 #[derive(Debug, Clone, Default)]
 pub struct ConflictsScreenState {
-    pub list: ListState<Id>,
+    pub list: ListState<ConflictRowId>,
 }
 
-fn id_of(offender: &Offender) -> Id {
+fn conflict_row_id(offender: &RejectedClient) -> ConflictRowId {
     (
         offender.scope.clone(),
         offender.route.clone(),
@@ -50,33 +50,33 @@ fn id_of(offender: &Offender) -> Id {
     )
 }
 
-const COLUMNS: &[Column] = &[
-    Column::ids("SCOPE", 8, 1).up_to(18),
-    Column::text("ROUTE", 14, 4).up_to(22),
-    Column::ids("KEY", 12, 0).up_to(24),
-    Column::numbers("409", 4, 1),
-    Column::numbers("422", 4, 1),
-    Column::text("LAST", 7, 3),
-    Column::text("LIKELY", 32, 2),
+const CONFLICT_COLUMNS: &[Column] = &[
+    Column::for_ids("SCOPE", 8, 1).with_max_width(18),
+    Column::for_text("ROUTE", 14, 4).with_max_width(22),
+    Column::for_ids("KEY", 12, 0).with_max_width(24),
+    Column::for_numbers("409", 4, 1),
+    Column::for_numbers("422", 4, 1),
+    Column::for_text("LAST", 7, 3),
+    Column::for_text("LIKELY", 32, 2),
 ];
 
 impl Screen for ConflictsScreenState {
-    fn name(&self) -> Name {
-        NAME
+    fn name(&self) -> ScreenInfo {
+        CONFLICTS_TAB_INFO
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         Some(&mut self.list)
     }
 
-    fn count(&self, world: &World) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, Role) {
         let is_off = world
             .snapshot()
             .is_some_and(|snapshot| matches!(snapshot.offenders, Answer::Off { .. }));
         (if is_off { "-" } else { "" }.to_owned(), Role::Dim)
     }
 
-    fn target(&self, _: &World) -> Option<RecordId> {
+    fn target(&self, _: &ConsoleData) -> Option<RecordId> {
         let (scope, _, key) = self.list.cursor()?;
         Some(RecordId {
             scope: scope.clone(),
@@ -84,50 +84,53 @@ impl Screen for ConflictsScreenState {
         })
     }
 
-    fn sync(&mut self, world: &World, reading: Reading) {
+    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
         let Some(offenders) = world
             .snapshot()
             .and_then(|snapshot| snapshot.offenders.value())
         else {
             return;
         };
-        let mut sorted: Vec<&Offender> = offenders.iter().collect();
+        let mut sorted: Vec<&RejectedClient> = offenders.iter().collect();
         // Rows with 422 come first, then the highest counts.
         sorted.sort_by_key(|o| {
             std::cmp::Reverse((o.mismatches > 0, o.conflicts.saturating_add(o.mismatches)))
         });
         self.list
-            .sync(sorted.into_iter().map(id_of).collect(), reading);
+            .sync_rows(sorted.into_iter().map(conflict_row_id).collect(), reading);
     }
 
-    fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
+    fn sheet(&self, world: &ConsoleData, now: Now) -> Option<ExportSheet> {
         let all = world.snapshot()?.offenders.value()?.iter();
-        Some(Sheet::from_table(
+        Some(ExportSheet::from_table(
             "conflicts",
-            COLUMNS,
-            all.map(|one| cells(world, one, now)),
+            CONFLICT_COLUMNS,
+            all.map(|one| conflict_row_cells(world, one, now)),
         ))
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            canvas.line(
+            canvas.draw_line(
                 area,
-                &not_known("conflicts", "no data from the database yet"),
+                &data_unavailable_line("conflicts", "no data from the database yet"),
             );
             return;
         };
         if let Answer::Off { why } = &snapshot.rates {
-            sentence(canvas, area, &how_to_turn_on(why));
+            draw_screen_summary(canvas, area, &response_counts_setup_hint(why));
             return;
         }
-        let at = world.db_now(now);
+        let at = world.database_time_for_ages(now);
         let mut lines = vec![match snapshot.rates.value() {
-            None => not_known("the rates", snapshot.rates.why_not().unwrap_or_default()),
+            None => data_unavailable_line(
+                "the rates",
+                snapshot.rates.missing_value_reason().unwrap_or_default(),
+            ),
             Some(rates) => {
-                let sum = rates.over(Seconds(300), at);
+                let sum = rates.sum_within_window(Seconds(300), at);
                 let share = |part: u64| {
-                    sum.share(part)
+                    sum.per_mille_of_requests(part)
                         .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))
                 };
                 Line::plain(format!(
@@ -140,8 +143,8 @@ impl Screen for ConflictsScreenState {
                 ))
             }
         }];
-        lines.extend(origin(snapshot).map(origin_line));
-        lines.push(match ours(snapshot).count() {
+        lines.extend(response_counts_source(snapshot).map(response_counts_source_line));
+        lines.push(match refused_identical_retries(snapshot).count() {
             0 => Line::new(
                 Role::Dim,
                 " 409 = a retry while the key is in use. 422 = a client reused a key with \
@@ -152,45 +155,49 @@ impl Screen for ConflictsScreenState {
                 " ! OUR bug: an identical retry was refused with 422 (rule I15 is VIOLATED, \
                  see tab 5).",
             )
-            .then(" 409 = a retry while the key is in use."),
+            .append_plain(" 409 = a retry while the key is in use."),
         });
         let state = &self.list;
-        lines.extend(rows::arrived(state.arrived(), "row", "rows"));
-        let rest = sentence(canvas, area, &lines);
+        lines.extend(rows::new_rows_notice(
+            state.hidden_new_row_count(),
+            "row",
+            "rows",
+        ));
+        let rest = draw_screen_summary(canvas, area, &lines);
         let Some(offenders) = snapshot.offenders.value() else {
-            rows::instead(
+            rows::draw_unavailable_reason(
                 canvas,
                 rest,
                 "which clients cause them",
-                snapshot.offenders.why_not(),
+                snapshot.offenders.missing_value_reason(),
             );
             return;
         };
-        if state.order().is_empty() {
-            canvas.line(
+        if state.row_order().is_empty() {
+            canvas.draw_line(
                 rest,
                 &Line::plain("ok No client got 409 or 422 in this time window."),
             );
             return;
         }
-        let offender = |id: &Id| {
+        let offender = |id: &ConflictRowId| {
             offenders
                 .iter()
-                .find(|o| &id_of(o) == id)
-                .map(|o| cells(world, o, now))
+                .find(|o| &conflict_row_id(o) == id)
+                .map(|o| conflict_row_cells(world, o, now))
         };
-        rows::draw(
+        rows::draw_list_rows(
             canvas,
             rest,
-            COLUMNS,
-            (state.order(), state.position()),
+            CONFLICT_COLUMNS,
+            (state.row_order(), state.cursor_index()),
             offender,
         );
     }
 }
 
-/// Explains why the screen is empty, and names the configuration that fills it.
-fn how_to_turn_on(why: &str) -> [Line; 3] {
+/// Explains why the Conflicts screen is empty, and names the configuration that fills it.
+fn response_counts_setup_hint(why: &str) -> [Line; 3] {
     [
         Line::plain(" The rates of 409 and 422 are off."),
         Line::plain(
@@ -201,12 +208,12 @@ fn how_to_turn_on(why: &str) -> [Line; 3] {
     ]
 }
 
-fn origin(snapshot: &Snapshot) -> Option<&Origin> {
+fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseDataSource> {
     snapshot.rates.value()?.origin.as_ref()
 }
 
-/// Names the source of the counts, and says how many lines of a log could not be parsed.
-fn origin_line(origin: &Origin) -> Line {
+/// Names the source of the HTTP response counts, and says how many lines of an access log could not be parsed.
+fn response_counts_source_line(origin: &HttpResponseDataSource) -> Line {
     let Some(lines) = origin.lines else {
         return Line::new(Role::Dim, format!(" From {}.", origin.name));
     };
@@ -219,34 +226,35 @@ fn origin_line(origin: &Origin) -> Line {
         " From {}. Lines of the last hour: {} counted, {} filtered out, {} without a status, ",
         origin.name, lines.counted, lines.filtered, lines.other
     );
-    Line::new(Role::Dim, classified).and(role, format!("{} not parsed.", lines.unparsed))
+    Line::new(Role::Dim, classified).append_styled(role, format!("{} not parsed.", lines.unparsed))
 }
 
-/// Returns the identical retries that were refused. Their 422 is not the client's bug.
-fn ours(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
+/// Returns the identical retries that the service refused. Their HTTP 422 response is not the client's bug.
+fn refused_identical_retries(snapshot: &Snapshot) -> impl Iterator<Item = &RuleViolation> {
     snapshot
         .rules
         .iter()
-        .filter(|report| report.rule.id == HONEST_RETRY)
-        .flat_map(RuleReport::breaches)
+        .filter(|report| report.rule.id == IDENTICAL_RETRY_RULE_ID)
+        .flat_map(RuleReport::violations)
 }
 
-fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
+fn conflict_row_cells(world: &ConsoleData, offender: &RejectedClient, now: Now) -> Vec<Span> {
     let record = offender.key.clone().map(|key| RecordId {
         scope: offender.scope.clone(),
         key,
     });
     let stuck = record
         .as_ref()
-        .is_some_and(|id| world.latest_poll.record(id).is_some());
+        .is_some_and(|id| world.latest_poll.find_listed_record(id).is_some());
     let ours = world.snapshot().is_some_and(|snapshot| {
-        ours(snapshot).any(|breach| {
+        refused_identical_retries(snapshot).any(|breach| {
             let named = breach.scope.as_ref() == Some(&offender.scope);
             named && (offender.key.is_none() || breach.key == offender.key)
         })
     });
     // Without a key, a retry cannot be matched to a stuck record, so it cannot be called normal.
-    let lacks_key = offender.key.is_none() && world.snapshot().and_then(origin).is_some();
+    let lacks_key =
+        offender.key.is_none() && world.snapshot().and_then(response_counts_source).is_some();
     let (sign, role, likely) = match (offender.mismatches, ours, stuck) {
         (1.., true, _) => (" !", Role::Caution, "OUR bug (I15): identical retry"),
         (1.., false, _) => (" !", Role::Caution, "client bug: key reused"),
@@ -255,23 +263,27 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
         (0, _, false) => ("  ", Role::Normal, "normal retries"),
     };
     let last = match world.zone {
-        TimeFormat::Ages => format_duration(age(offender.last_at, world.db_now(now))),
-        TimeFormat::Utc => since(offender.last_at, world.db_now(now)),
+        TimeFormat::Ages => {
+            format_duration(age(offender.last_at, world.database_time_for_ages(now)))
+        }
+        TimeFormat::Utc => {
+            format_hh_mm_dated_unless_today(offender.last_at, world.database_time_for_ages(now))
+        }
     };
     vec![
-        span(role, sign),
-        span(Role::Normal, offender.scope.to_string()),
-        span(Role::Normal, offender.route.clone()),
-        span(
+        styled_span(role, sign),
+        styled_span(Role::Normal, offender.scope.to_string()),
+        styled_span(Role::Normal, offender.route.clone()),
+        styled_span(
             Role::Normal,
             offender
                 .key
                 .as_ref()
                 .map_or_else(|| "(several)".to_owned(), ToString::to_string),
         ),
-        span(Role::Normal, offender.conflicts.to_string()),
-        span(Role::Normal, offender.mismatches.to_string()),
-        span(Role::Normal, last),
-        span(role, likely),
+        styled_span(Role::Normal, offender.conflicts.to_string()),
+        styled_span(Role::Normal, offender.mismatches.to_string()),
+        styled_span(Role::Normal, last),
+        styled_span(role, likely),
     ]
 }

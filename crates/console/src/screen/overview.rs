@@ -16,18 +16,18 @@ use ratatui::layout::Rect;
 use crate::effect::Effect;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{ListState, Reading};
-use crate::out::{Go, Open, Out};
+use crate::list::{FreezeRowOrder, ListState};
+use crate::out::{DialogToOpen, Navigation, UiRequests};
 use crate::place::ScreenId;
-use crate::place::{Focus, Place};
-use crate::tab::{Name, Screen};
-use crate::ui::layout::{inset, left, top};
+use crate::place::{Place, ScreenFocusTarget};
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::layout::{inset_horizontally, split_left, split_top};
 use crate::ui::widgets::table;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
-use crate::world::latest_poll::Freshness;
-use crate::world::open_payments::Selection;
-use axis::Axis;
+use crate::world::ConsoleData;
+use crate::world::latest_poll::DataFreshness;
+use crate::world::open_payments::OverviewPaymentGroup;
+use axis::TimeAxis;
 use monitor::alarm::Level;
 use payments::ids::{ApprovalId, RecordId};
 use payments::query::Window;
@@ -40,7 +40,7 @@ pub mod next_step;
 mod signals;
 mod story;
 
-const NAME: Name = Name {
+const OVERVIEW_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::OVERVIEW,
     titles: ["Overview", "Overview"],
     word: "overview",
@@ -55,10 +55,10 @@ const NAME: Name = Name {
     ],
 };
 
-/// The target that Enter opens.
+/// What Enter opens from a row of the Overview.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Item {
-    Payments(Selection),
+pub enum OverviewLinkTarget {
+    Payments(OverviewPaymentGroup),
     Payment(RecordId),
     Approval(RecordId, ApprovalId),
     /// The rows that violate a rule.
@@ -66,116 +66,140 @@ pub enum Item {
     Screen(ScreenId),
 }
 
-/// A line and the item that it opens.
+/// A line of the Overview, and what Enter opens from it.
 #[derive(Debug, Clone, Default)]
-struct Row {
+struct OverviewRow {
     line: Line,
-    item: Option<Item>,
+    item: Option<OverviewLinkTarget>,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct OverviewScreenState {
-    pub list: ListState<Item>,
-    /// The item on which the cursor stands until the operator moves it.
-    suggested: Option<Item>,
+    pub list: ListState<OverviewLinkTarget>,
+    /// The link target on which the cursor stays until the operator moves it.
+    suggested: Option<OverviewLinkTarget>,
 }
 
-/// The minimum width at which the charts are shown beside the signals.
-const WIDE: u16 = 100;
-/// The width of the signals table.
-const SIGNALS: u16 = 50;
+/// The minimum width at which the charts are shown beside the table of monitored signals.
+const MIN_WIDTH_FOR_SIDE_CHARTS: u16 = 100;
+/// The width of the table of monitored signals, such as the number of stuck payments.
+const METRICS_TABLE_WIDTH: u16 = 50;
 
 impl Screen for OverviewScreenState {
-    fn name(&self) -> Name {
-        NAME
+    fn name(&self) -> ScreenInfo {
+        OVERVIEW_TAB_INFO
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         Some(&mut self.list)
     }
 
-    fn sync(&mut self, world: &World, _: Reading) {
+    fn sync(&mut self, world: &ConsoleData, _: FreezeRowOrder) {
         // A cursor that was never moved follows the next step, or else stays on the worst item.
         let was_moved = self.list.cursor() != self.suggested.as_ref();
-        let items = story::items(world);
-        let next = next_step::next_step(world, &world.split()).and_then(|step| step.item);
+        let items = story::overview_link_targets(world);
+        let next = next_step::suggest_next_action(world, &world.group_payments_by_state())
+            .and_then(|step| step.item);
         self.suggested = next.or_else(|| items.first().cloned());
         let is_kept = was_moved && self.list.cursor().is_some_and(|one| items.contains(one));
-        self.list.sync(items, Reading::No);
+        self.list.sync_rows(items, FreezeRowOrder::No);
         if let Some(item) = self.suggested.as_ref().filter(|_| !is_kept) {
             self.list.select(item);
         }
     }
 
-    fn focus(&mut self, world: &World, _: Focus) {
+    fn focus(&mut self, world: &ConsoleData, _: ScreenFocusTarget) {
         *self = Self::default();
-        self.sync(world, Reading::No);
+        self.sync(world, FreezeRowOrder::No);
     }
 
-    fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
+    fn on_command(
+        &mut self,
+        world: &ConsoleData,
+        command: RowCommand,
+        now: Now,
+    ) -> Option<UiRequests> {
         Some(match (command, self.list.cursor().cloned()) {
-            (RowCommand::Enter, Some(Item::Payments(selection))) => {
-                Go::Into(list_of(world, &selection), Focus::Payments(selection)).into()
+            (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => Navigation::Into(
+                screen_for_selection(world, &selection),
+                ScreenFocusTarget::Payments(selection),
+            )
+            .into(),
+            (RowCommand::Enter, Some(OverviewLinkTarget::Payment(id))) => {
+                UiRequests::navigate_to(Place::Record(id, ScreenId::OVERVIEW))
             }
-            (RowCommand::Enter, Some(Item::Payment(id))) => {
-                Out::to(Place::Record(id, ScreenId::OVERVIEW))
+            (RowCommand::Enter, Some(OverviewLinkTarget::Approval(id, number))) => {
+                DialogToOpen::Approval(id, number).into()
             }
-            (RowCommand::Enter, Some(Item::Approval(id, number))) => {
-                Open::Approval(id, number).into()
+            (RowCommand::Enter, Some(OverviewLinkTarget::Rule(id))) => {
+                Navigation::Into(ScreenId::RULES, ScreenFocusTarget::Rule(id)).into()
             }
-            (RowCommand::Enter, Some(Item::Rule(id))) => {
-                Go::Into(ScreenId::RULES, Focus::Rule(id)).into()
+            (RowCommand::Enter, Some(OverviewLinkTarget::Screen(id))) => {
+                Navigation::Into(id, ScreenFocusTarget::Whole).into()
             }
-            (RowCommand::Enter, Some(Item::Screen(id))) => Go::Into(id, Focus::Whole).into(),
-            (RowCommand::Enter, None) => Out::info(
+            (RowCommand::Enter, None) => UiRequests::info_notice(
                 "There is nothing to open here. Press 2 to 8 for the other tabs.",
                 now,
             ),
-            (RowCommand::LookUpAll, _) => match world.snapshot().map(|_| world.waiting())? {
-                waiting if waiting.is_empty() => Out::info("No payment needs a look-up.", now),
-                waiting => Open::LookUp(world.to_look_up(waiting.into_iter())).into(),
-            },
-            (RowCommand::FinishAll, _) => Open::Group(world.to_resume()).into(),
+            (RowCommand::LookUpAll, _) => {
+                match world.snapshot().map(|_| world.unresolved_records())? {
+                    waiting if waiting.is_empty() => {
+                        UiRequests::info_notice("No payment needs a look-up.", now)
+                    }
+                    waiting => {
+                        DialogToOpen::LookUp(world.ids_by_least_recent_look_up(waiting.into_iter()))
+                            .into()
+                    }
+                }
+            }
+            (RowCommand::FinishAll, _) => DialogToOpen::Group(world.ids_for_bulk_resume()).into(),
             _ => return None,
         })
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let rows = story::rows(world, usize::from(area.width), now);
-        let is_lost = matches!(world.freshness(now), Freshness::Lost(_));
-        let Some((snapshot, assessment)) = world.assessed().filter(|_| !is_lost) else {
-            let taken = self.story(
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let rows = story::overview_summary_rows(world, usize::from(area.width), now);
+        let is_lost = matches!(world.data_freshness(now), DataFreshness::Lost(_));
+        let Some((snapshot, assessment)) = world.snapshot_with_alarms().filter(|_| !is_lost) else {
+            let taken = self.draw_summary(
                 rows,
                 canvas,
-                top(area, area.height.saturating_sub(6).max(area.height / 2)).0,
+                split_top(area, area.height.saturating_sub(6).max(area.height / 2)).0,
             );
-            return lost::connection(world, canvas, top(area, taken + 1).1, now);
+            return lost::draw_connection_details(world, canvas, split_top(area, taken + 1).1, now);
         };
         let (rest, at) = (
-            top(area, self.story(rows, canvas, area)).1,
-            world.db_now(now),
+            split_top(area, self.draw_summary(rows, canvas, area)).1,
+            world.database_time_for_ages(now),
         );
-        let axis = Axis::for_incident(assessment.shown().first().and_then(|alarm| alarm.since), at);
-        let rest = inset(top(rest, u16::from(rest.height > 8)).1);
+        let axis = TimeAxis::for_incident(
+            assessment
+                .alarms_to_show()
+                .first()
+                .and_then(|alarm| alarm.since),
+            at,
+        );
+        let rest = inset_horizontally(split_top(rest, u16::from(rest.height > 8)).1);
         // Without records or responses, the signals would only repeat the summary.
-        let has_signals =
-            world.has_records() || snapshot.rates.value().is_some() || assessment.waiting.is_none();
-        if area.width >= WIDE && rest.height > 8 {
-            let signals = if has_signals { SIGNALS } else { 0 };
-            let (left, right) = left(rest, rest.width.saturating_sub(signals));
+        let has_signals = world.has_idempotency_table()
+            || snapshot.rates.value().is_some()
+            || assessment.waiting.is_none();
+        if area.width >= MIN_WIDTH_FOR_SIDE_CHARTS && rest.height > 8 {
+            let signals = if has_signals { METRICS_TABLE_WIDTH } else { 0 };
+            let (left, right) = split_left(rest, rest.width.saturating_sub(signals));
             let role = if assessment.level == Level::Ok {
                 Role::Dim
             } else {
                 Role::Caution
             };
-            if charts::has_data(world, snapshot) {
-                charts::view(world, snapshot, (axis, role), canvas, left);
-                signals::view(world, snapshot, axis, canvas, right);
+            if charts::has_chart_data(world, snapshot) {
+                charts::draw_charts(world, snapshot, (axis, role), canvas, left);
+                signals::draw_metrics_table(world, snapshot, axis, canvas, right);
             } else if has_signals {
-                signals::view(world, snapshot, axis, canvas, rest);
+                signals::draw_metrics_table(world, snapshot, axis, canvas, rest);
             }
         } else if rest.height > 2 && has_signals {
-            signals::view(world, snapshot, axis, canvas, rest);
+            signals::draw_metrics_table(world, snapshot, axis, canvas, rest);
         }
     }
 }
@@ -183,13 +207,14 @@ impl Screen for OverviewScreenState {
 impl OverviewScreenState {
     /// Draws the summary and returns its height. If it does not fit, it drops its empty rows and
     /// then scrolls with the cursor.
-    fn story(&self, mut rows: Vec<Row>, canvas: &mut Canvas<'_>, area: Rect) -> u16 {
-        let is_on = |row: &Row| row.item.is_some() && row.item.as_ref() == self.list.cursor();
+    fn draw_summary(&self, mut rows: Vec<OverviewRow>, canvas: &mut Canvas<'_>, area: Rect) -> u16 {
+        let is_on =
+            |row: &OverviewRow| row.item.is_some() && row.item.as_ref() == self.list.cursor();
         let room = usize::from(area.height);
         if rows.len() > room {
             rows.retain(|row| !row.line.plain_text().is_empty());
         }
-        if rows.len() > room && self.list.position() > Some(0) {
+        if rows.len() > room && self.list.cursor_index() > Some(0) {
             let below = rows
                 .iter()
                 .rposition(is_on)
@@ -198,53 +223,57 @@ impl OverviewScreenState {
         }
         if rows.len() > room {
             let more = rows.drain(room.saturating_sub(1)..).len();
-            rows.push(Row {
+            rows.push(OverviewRow {
                 line: Line::new(Role::Dim, format!("   {more} more rows below")),
                 item: None,
             });
         }
         let (first, hint) = (
             rows.iter().position(is_on),
-            Line::new(Role::Key, " Enter").and(Role::Dim, " shows them "),
+            Line::new(Role::Key, " Enter").append_styled(Role::Dim, " shows them "),
         );
         for (at, (place, row)) in area.rows().zip(rows.iter().enumerate()) {
             if is_on(row) {
-                canvas.tint(at, Role::Selected);
+                canvas.restyle_area(at, Role::Selected);
             }
-            canvas.line(
+            canvas.draw_line(
                 at,
-                &table::mark(first == Some(place)).join(row.line.clone()),
+                &table::selection_marker(first == Some(place)).append_line(row.line.clone()),
             );
             if first == Some(place)
                 && matches!(
                     row.item,
-                    Some(Item::Payments(_) | Item::Rule(_) | Item::Screen(_))
+                    Some(
+                        OverviewLinkTarget::Payments(_)
+                            | OverviewLinkTarget::Rule(_)
+                            | OverviewLinkTarget::Screen(_)
+                    )
                 )
                 && !row.line.plain_text().contains("Enter")
                 && row.line.width(canvas.charset()) + 22 < usize::from(area.width)
             {
-                canvas.line_right(at, &hint);
+                canvas.draw_right_aligned(at, &hint);
             }
         }
         u16::try_from(rows.len()).unwrap_or(area.height)
     }
 }
 
-/// Returns the list that shows these payments.
-fn list_of(world: &World, selection: &Selection) -> ScreenId {
-    let selected = world.selected(selection);
+/// Returns the screen, Stuck or Unknown, that lists the selected payments.
+fn screen_for_selection(world: &ConsoleData, selection: &OverviewPaymentGroup) -> ScreenId {
+    let selected = world.records_in_overview_group(selection);
     let stuck = world.snapshot().and_then(|snapshot| snapshot.stuck.value());
     let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| selected.contains(&record)));
     if is_stuck {
-        ScreenId::STUCK
+        ScreenId::STUCK_PAYMENTS
     } else {
-        ScreenId::UNKNOWN
+        ScreenId::UNKNOWN_OUTCOME
     }
 }
 
-/// Returns the summary as text, for copying.
-pub fn sentence(world: &World, now: Now) -> String {
-    let rows = story::rows(world, usize::MAX, now);
+/// Returns the Overview's summary as text, for copying.
+pub fn summary_clipboard_text(world: &ConsoleData, now: Now) -> String {
+    let rows = story::overview_summary_rows(world, usize::MAX, now);
     let words: Vec<String> = rows
         .iter()
         .map(|row| row.line.plain_text().trim().to_owned())
@@ -254,24 +283,27 @@ pub fn sentence(world: &World, now: Now) -> String {
 }
 
 /// Requests the incident report for the last day, or from the oldest payment that still waits.
-pub fn report(world: &World, now: Now) -> Out {
+pub fn request_incident_report(world: &ConsoleData, now: Now) -> UiRequests {
     let Some(snapshot) = world.snapshot() else {
-        return Out::info("There is no data to report on yet.", now);
+        return UiRequests::info_notice("There is no data to report on yet.", now);
     };
-    let to = world.db_now(now);
-    let waiting = world.waiting().into_iter().map(|record| record.created_at);
+    let to = world.database_time_for_ages(now);
+    let waiting = world
+        .unresolved_records()
+        .into_iter()
+        .map(|record| record.created_at);
     let from = waiting.fold(Seconds(86_400).before(to), Ord::min);
-    Out::info(
+    UiRequests::info_notice(
         "Writing the incident report. Each affected payment is looked up first.",
         now,
     )
-    .and([Effect::Report(
+    .with_effects([Effect::Report(
         Window { from, to },
         Box::new(snapshot.clone()),
     )])
 }
 
-pub fn level_role(level: Level) -> Role {
+pub fn style_for_alarm_level(level: Level) -> Role {
     match level {
         Level::Critical => Role::Critical,
         Level::Caution => Role::Caution,

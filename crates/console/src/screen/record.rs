@@ -12,84 +12,94 @@ use ratatui::layout::Rect;
 
 use crate::decision;
 use crate::keys::keymap::RowCommand;
-use crate::list::moved;
-use crate::out::{Go, Out};
+use crate::list::position_after_motion;
+use crate::out::{Navigation, UiRequests};
 use crate::retry_text;
-use crate::ui::widgets::panel::{last_row, scrolled};
-use crate::ui::widgets::rows::not_known;
+use crate::ui::widgets::panel::{draw_scrolled_lines, max_scroll_offset};
+use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use guard::approval::ResumeState;
 use payments::ids::RecordId;
-use payments::text::safe_value;
+use payments::text::safe_truncated_text;
 use payments::time::Now;
-use triage::verdict::Triage;
+use triage::verdict::SupportCaseVerdict;
 
 mod facts;
 mod sequence;
 mod story;
 mod summary;
 
-pub use summary::{key_left, next_lines, preview_lines, sentence_of, sign_of};
+pub use summary::{
+    describe_record_state, next_recovery_step_lines, provider_key_time_left_text,
+    record_preview_lines, record_severity_marker,
+};
 
 /// The view of the record's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Shown {
+pub enum HistoryView {
     /// A sequence diagram, if there is room for one.
     #[default]
     Drawing,
     Table,
-    /// Everything as it was read.
+    /// The record's raw data, as it was read.
     Raw,
 }
 
-/// The scroll position and the selected view.
+/// The state of the record page: its scroll position and the selected view of the history.
 #[derive(Debug, Clone, Default)]
 pub struct RecordScreenState {
     pub from: usize,
-    pub shown: Shown,
+    pub shown: HistoryView,
 }
 
 /// The data for a record's page, including the support verdict if it is known.
 #[derive(Debug, Clone, Copy)]
-pub struct Page<'a> {
-    pub world: &'a World,
+pub struct RecordPageData<'a> {
+    pub world: &'a ConsoleData,
     pub id: &'a RecordId,
-    pub answer: Option<&'a Triage>,
+    pub answer: Option<&'a SupportCaseVerdict>,
     pub now: Now,
 }
 
 impl RecordScreenState {
-    pub fn on_command(&mut self, page: Page<'_>, command: RowCommand) -> Option<Out> {
+    pub fn on_command(
+        &mut self,
+        page: RecordPageData<'_>,
+        command: RowCommand,
+    ) -> Option<UiRequests> {
         let (width, height) = page.world.size;
         match command {
             RowCommand::Move(motion) => {
-                let last = last_row(&self.lines(page, usize::from(width)), page.world.size);
-                self.from = moved(
+                let last =
+                    max_scroll_offset(&self.lines(page, usize::from(width)), page.world.size);
+                self.from = position_after_motion(
                     self.from,
                     motion,
                     usize::from(height.saturating_sub(6)),
                     last,
                 );
             }
-            RowCommand::Next => return Some(Go::Neighbour(1).into()),
-            RowCommand::Previous => return Some(Go::Neighbour(-1).into()),
+            RowCommand::Next => return Some(Navigation::Neighbour(1).into()),
+            RowCommand::Previous => return Some(Navigation::Neighbour(-1).into()),
             RowCommand::Raw => {
-                let draws = sequence::lines(page.world, page.id, usize::from(width)).is_some();
+                let draws =
+                    sequence::sequence_diagram_lines(page.world, page.id, usize::from(width))
+                        .is_some();
                 self.shown = match self.shown {
-                    Shown::Drawing if draws => Shown::Table,
-                    Shown::Drawing | Shown::Table => Shown::Raw,
-                    Shown::Raw => Shown::Drawing,
+                    HistoryView::Drawing if draws => HistoryView::Table,
+                    HistoryView::Drawing | HistoryView::Table => HistoryView::Raw,
+                    HistoryView::Raw => HistoryView::Drawing,
                 };
                 self.from = 0;
             }
             _ => return None,
         }
-        Some(Out::default())
+        Some(UiRequests::default())
     }
 
-    pub fn view(&self, page: Page<'_>, canvas: &mut Canvas<'_>, area: Rect) {
-        scrolled(
+    pub fn draw(&self, page: RecordPageData<'_>, canvas: &mut Canvas<'_>, area: Rect) {
+        draw_scrolled_lines(
             canvas,
             area,
             &self.lines(page, usize::from(area.width)),
@@ -97,70 +107,76 @@ impl RecordScreenState {
         );
     }
 
-    /// Everything about a record, top to bottom.
-    fn lines(&self, page: Page<'_>, width: usize) -> Vec<Line> {
-        let Page {
+    /// Returns all lines of the record page, top to bottom.
+    fn lines(&self, page: RecordPageData<'_>, width: usize) -> Vec<Line> {
+        let RecordPageData {
             world,
             id,
             answer,
             now,
         } = page;
-        let mut lines = head_lines(world, id, now);
-        if world.record(id).is_none() {
+        let mut lines = record_header_lines(world, id, now);
+        if world.newest_record_version(id).is_none() {
             return lines;
         }
         lines.push(Line::empty());
-        if self.shown == Shown::Raw {
+        if self.shown == HistoryView::Raw {
             lines.push(Line::new(
                 Role::Heading,
                 " RAW  as stored, with unsafe characters escaped",
             ));
-            lines.extend(facts::raw_lines(world, id));
+            lines.extend(facts::raw_json_lines(world, id));
             return lines;
         }
-        lines.extend(facts::short_lines(world, id, answer, width, now));
-        lines.extend(retry_text::came_of_lines(world, id, width.min(100), now));
+        lines.extend(facts::progress_and_id_lines(world, id, answer, width, now));
+        lines.extend(retry_text::retry_verification_lines(
+            world,
+            id,
+            width.min(100),
+            now,
+        ));
         lines.push(Line::empty());
-        let drawing = sequence::lines(world, id, width).filter(|_| self.shown == Shown::Drawing);
+        let drawing = sequence::sequence_diagram_lines(world, id, width)
+            .filter(|_| self.shown == HistoryView::Drawing);
         lines.extend(drawing.unwrap_or_else(|| story::timeline_lines(world, id)));
         lines.push(Line::empty());
-        lines.extend(story::provider_lines(world, id, now));
+        lines.extend(story::provider_lookup_lines(world, id, now));
         lines.push(Line::empty());
         lines.push(Line::new(Role::Heading, " FACTS"));
-        lines.extend(facts::fact_lines(world, id, now));
+        lines.extend(facts::record_field_lines(world, id, now));
         lines
     }
 }
 
 /// Returns the text that `y` copies: the record's id and the team's links for it.
-pub fn copied(world: &World, id: &RecordId) -> String {
-    facts::links(world, id).fold(
-        safe_value(&id.to_string()).into_owned(),
+pub fn record_clipboard_text(world: &ConsoleData, id: &RecordId) -> String {
+    facts::configured_links_for_record(world, id).fold(
+        safe_truncated_text(&id.to_string()).into_owned(),
         |text, (name, link)| format!("{text}\n{name} {link}"),
     )
 }
 
-fn head_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.record(id) else {
-        let mut lines = vec![not_known(
+fn record_header_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(record) = world.newest_record_version(id) else {
+        let mut lines = vec![data_unavailable_line(
             &format!("record {id}"),
-            world.trouble_of(id).unwrap_or("loading"),
+            world.record_read_error(id).unwrap_or("loading"),
         )];
-        if world.trouble_of(id).is_some() {
+        if world.record_read_error(id).is_some() {
             lines.push(Line::plain(
                 "   Press v to see what else is known: requests, payments and provider data.",
             ));
         }
         return lines;
     };
-    let mut lines = summary::head(world, record, now);
-    lines.extend(retry_text::state_lines(world, id, now));
-    lines.extend(next_lines(world, id, now));
-    let is_left_to_service = decision::newest(world, id).is_some_and(|decision| {
+    let mut lines = summary::record_heading_lines(world, record, now);
+    lines.extend(retry_text::retry_state_lines(world, id, now));
+    lines.extend(next_recovery_step_lines(world, id, now));
+    let is_left_to_service = decision::newest_resume_decision(world, id).is_some_and(|decision| {
         decision.waits_for_service() || decision.state == ResumeState::Expired
     });
     if is_left_to_service {
-        lines.extend(decision::advice_line(world, id));
+        lines.extend(decision::enable_direct_writes_hint_line(world, id));
     }
     lines
 }

@@ -18,132 +18,132 @@ use ratatui::layout::Rect;
 use super::record;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{ListState, Reading};
-use crate::out::{MarkChange, Open, Out};
-use crate::place::Focus;
+use crate::list::{FreezeRowOrder, ListState};
+use crate::out::{DialogToOpen, RecordSelectionChange, UiRequests};
+use crate::place::ScreenFocusTarget;
 use crate::place::ScreenId;
-use crate::sheet::Sheet;
-use crate::tab::{Name, Screen};
-use crate::ui::layout::{LayoutSize, bottom, left, top};
-use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::rows::{self, not_known, sentence};
+use crate::sheet::ExportSheet;
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::layout::{LayoutSize, split_bottom, split_left, split_top};
+use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
-use crate::world::open_payments::Selection;
+use crate::world::ConsoleData;
+use crate::world::open_payments::OverviewPaymentGroup;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
 use payments::ids::RecordId;
 use payments::money::Count;
 use payments::record::Record;
-use payments::text::wide::{Keep, cut};
-use payments::time::{Now, spoken};
+use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
+use payments::time::{Now, format_duration_for_prose};
 
 mod columns;
 mod filter;
 mod marking;
 mod sorting;
 
-pub use filter::{is_syntax, matches};
-pub use marking::change;
-use sorting::compare;
-pub use sorting::{Order, Sort};
+pub use filter::{filter_ends_in_keyword_prefix, record_matches_filter};
+pub use marking::mark_or_unmark_records;
+use sorting::compare_records_by_urgency;
+pub use sorting::{RecordSortKey, SortDirection};
 
-/// The maximum number of groups shown above the rows.
-const GROUPS: usize = 4;
+/// The maximum number of groups of payments, by state or by cause, that are shown above the rows.
+const MAX_PAYMENT_GROUPS_SHOWN: usize = 4;
 /// The width of the preview pane.
-const PREVIEW: u16 = 46;
+const PREVIEW_PANE_WIDTH: u16 = 46;
 
-const STUCK: Name = Name {
-    id: ScreenId::STUCK,
+const STUCK_TAB_INFO: ScreenInfo = ScreenInfo {
+    id: ScreenId::STUCK_PAYMENTS,
     titles: ["Stuck", "Stuck"],
     word: "stuck",
     says: "Stuck: idempotency records that block customers' retries",
     queries: &["get_stuck"],
 };
 
-const UNKNOWN: Name = Name {
-    id: ScreenId::UNKNOWN,
+const UNKNOWN_OUTCOME_TAB_INFO: ScreenInfo = ScreenInfo {
+    id: ScreenId::UNKNOWN_OUTCOME,
     titles: ["Unknown", "Unkn"],
     word: "unknown",
     says: "Unknown: payments with unknown outcome, which may have been charged",
     queries: &["get_unknown"],
 };
 
-/// The records that a list shows.
+/// Whether a list shows the stuck records or those with an unknown outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Which {
+pub enum RecordListKind {
     #[default]
     Stuck,
     Unknown,
 }
 
-/// State of one list.
+/// The state of one record list, which is the Stuck tab or the Unknown tab.
 #[derive(Debug, Clone, Default)]
 pub struct RecordsScreenState {
-    pub which: Which,
+    pub which: RecordListKind,
     pub list: ListState<RecordId>,
     /// The filter that rows must match.
     pub filter: String,
     /// The sort key.
-    pub sort: Sort,
-    pub order: Order,
-    /// Only the payments of this line of the Overview.
-    pub selection: Option<Selection>,
+    pub sort: RecordSortKey,
+    pub order: SortDirection,
+    /// The group of payments, selected on the Overview, that the list is limited to, if any.
+    pub selection: Option<OverviewPaymentGroup>,
 }
 
 impl RecordsScreenState {
-    pub fn unknown() -> Self {
+    pub fn for_unknown_outcome_tab() -> Self {
         Self {
-            which: Which::Unknown,
+            which: RecordListKind::Unknown,
             ..Self::default()
         }
     }
 
-    fn answer<'w>(&self, snapshot: &'w Snapshot) -> &'w Answer<Vec<Record>> {
+    fn records_query_result<'w>(&self, snapshot: &'w Snapshot) -> &'w Answer<Vec<Record>> {
         match self.which {
-            Which::Stuck => &snapshot.stuck,
-            Which::Unknown => &snapshot.unknown,
+            RecordListKind::Stuck => &snapshot.stuck,
+            RecordListKind::Unknown => &snapshot.unknown,
         }
     }
 
-    fn records<'w>(&self, world: &'w World) -> &'w [Record] {
+    fn records<'w>(&self, world: &'w ConsoleData) -> &'w [Record] {
         world
             .snapshot()
-            .and_then(|snapshot| self.answer(snapshot).value())
+            .and_then(|snapshot| self.records_query_result(snapshot).value())
             .map_or(&[], Vec::as_slice)
     }
 
     /// Whether any row matches a filter.
-    pub fn leaves_any(&self, world: &World, filter: &str) -> bool {
+    pub fn filter_matches_any_row(&self, world: &ConsoleData, filter: &str) -> bool {
         self.records(world)
             .iter()
-            .any(|record| matches(world, record, filter))
+            .any(|record| record_matches_filter(world, record, filter))
     }
 
-    /// Returns the records to show. A selection may include payments that put no money at risk,
-    /// which no list has.
-    fn unfiltered<'w>(&self, world: &'w World) -> Vec<&'w Record> {
+    /// Returns the records to show, before the filter is applied. A group selected on the Overview may include payments
+    /// that put no money at risk, which neither list has otherwise.
+    fn records_before_filter<'w>(&self, world: &'w ConsoleData) -> Vec<&'w Record> {
         match &self.selection {
-            Some(selection) => world.selected(selection),
+            Some(selection) => world.records_in_overview_group(selection),
             None => self.records(world).iter().collect(),
         }
     }
 
-    /// Groups the records of this list by their state, or by their cause until one has a state.
-    fn groups(&self, world: &World) -> Vec<(Selection, usize)> {
+    /// Groups the records of this list by their state, or by their cause as long as no record has a state.
+    fn counts_by_state_or_cause(&self, world: &ConsoleData) -> Vec<(OverviewPaymentGroup, usize)> {
         let here: HashSet<&RecordId> = self.records(world).iter().map(|one| &one.id).collect();
-        let states = world.split().shares.into_keys();
-        let mut all: Vec<Selection> = states.map(Selection::State).collect();
+        let states = world.group_payments_by_state().shares.into_keys();
+        let mut all: Vec<OverviewPaymentGroup> = states.map(OverviewPaymentGroup::State).collect();
         if all.is_empty() {
-            let causes = world.causes().iter();
-            all.extend(causes.map(|group| Selection::Cause(group.why.clone())));
+            let causes = world.payments_grouped_by_cause().iter();
+            all.extend(causes.map(|group| OverviewPaymentGroup::Cause(group.why.clone())));
         } else {
-            all.push(Selection::Unasked);
+            all.push(OverviewPaymentGroup::Unasked);
         }
         all.extend(self.selection.clone().filter(|own| !all.contains(own)));
-        let count = |selection: Selection| {
-            let selected = world.selected(&selection);
+        let count = |selection: OverviewPaymentGroup| {
+            let selected = world.records_in_overview_group(&selection);
             let is_shown = self.selection.as_ref() == Some(&selection)
                 || selected.iter().any(|record| here.contains(&record.id));
             is_shown.then_some((selection, selected.len()))
@@ -153,27 +153,28 @@ impl RecordsScreenState {
 }
 
 impl Screen for RecordsScreenState {
-    fn name(&self) -> Name {
-        if self.which == Which::Stuck {
-            STUCK
+    fn name(&self) -> ScreenInfo {
+        if self.which == RecordListKind::Stuck {
+            STUCK_TAB_INFO
         } else {
-            UNKNOWN
+            UNKNOWN_OUTCOME_TAB_INFO
         }
     }
 
-    /// Without idempotency records, the list of open payments is the list of stuck ones.
-    fn titles(&self, world: &World) -> [&'static str; 2] {
+    /// Returns the tab's titles. Without idempotency records, the list of open payments is titled as the list of stuck
+    /// ones.
+    fn titles(&self, world: &ConsoleData) -> [&'static str; 2] {
         match self.which {
-            _ if world.has_records() => self.name().titles,
-            Which::Stuck => ["Records"; 2],
-            Which::Unknown => STUCK.titles,
+            _ if world.has_idempotency_table() => self.name().titles,
+            RecordListKind::Stuck => ["Records"; 2],
+            RecordListKind::Unknown => STUCK_TAB_INFO.titles,
         }
     }
 
-    fn count(&self, world: &World) -> (String, Role) {
-        count(
+    fn count(&self, world: &ConsoleData) -> (String, Role) {
+        tab_count_label(
             world,
-            if self.which == Which::Stuck {
+            if self.which == RecordListKind::Stuck {
                 Signal::Stuck
             } else {
                 Signal::Unknown
@@ -185,53 +186,58 @@ impl Screen for RecordsScreenState {
         Some(&mut self.list)
     }
 
-    fn target(&self, _: &World) -> Option<RecordId> {
+    fn target(&self, _: &ConsoleData) -> Option<RecordId> {
         self.list.cursor().cloned()
     }
 
-    fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
-        Some(columns::sheet(
+    fn sheet(&self, world: &ConsoleData, now: Now) -> Option<ExportSheet> {
+        Some(columns::records_export_sheet(
             self.name().word,
             world,
-            self.list.order(),
+            self.list.row_order(),
             now,
         ))
     }
 
-    fn sync(&mut self, world: &World, reading: Reading) {
-        let is_read = |snapshot| self.answer(snapshot).value().is_some();
+    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+        let is_read = |snapshot| self.records_query_result(snapshot).value().is_some();
         if !world.snapshot().is_some_and(is_read) {
             return;
         }
-        let mut kept = self.unfiltered(world);
-        kept.retain(|record| matches(world, record, &self.filter));
-        kept.sort_by(|a, b| compare(self.sort, a, b));
-        if self.order == Order::Reversed {
+        let mut kept = self.records_before_filter(world);
+        kept.retain(|record| record_matches_filter(world, record, &self.filter));
+        kept.sort_by(|a, b| compare_records_by_urgency(self.sort, a, b));
+        if self.order == SortDirection::Reversed {
             kept.reverse();
         }
         self.list
-            .sync(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
+            .sync_rows(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
     }
 
-    fn focus(&mut self, world: &World, focus: Focus) {
+    fn focus(&mut self, world: &ConsoleData, focus: ScreenFocusTarget) {
         match focus {
-            Focus::Whole if self.selection.is_some() => self.selection = None,
-            Focus::Payments(selection) => self.selection = Some(selection),
-            Focus::Filter(filter) => self.filter = filter,
-            Focus::Record(id) => return self.list.select(&id),
-            Focus::Whole | Focus::Rule(_) => return,
+            ScreenFocusTarget::Whole if self.selection.is_some() => self.selection = None,
+            ScreenFocusTarget::Payments(selection) => self.selection = Some(selection),
+            ScreenFocusTarget::Filter(filter) => self.filter = filter,
+            ScreenFocusTarget::Record(id) => return self.list.select(&id),
+            ScreenFocusTarget::Whole | ScreenFocusTarget::Rule(_) => return,
         }
-        self.sync(world, Reading::No);
+        self.sync(world, FreezeRowOrder::No);
         // The operator hid the row, so no notice is needed.
         self.list.take_gone();
     }
 
-    fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
+    fn on_command(
+        &mut self,
+        world: &ConsoleData,
+        command: RowCommand,
+        _: Now,
+    ) -> Option<UiRequests> {
         match command {
             RowCommand::Sort => self.sort = self.sort.next(),
-            RowCommand::Reverse => self.order = self.order.other(),
+            RowCommand::Reverse => self.order = self.order.reversed(),
             RowCommand::Only => {
-                let groups = self.groups(world);
+                let groups = self.counts_by_state_or_cause(world);
                 let here = groups
                     .iter()
                     .position(|(one, _)| Some(one) == self.selection.as_ref());
@@ -242,57 +248,67 @@ impl Screen for RecordsScreenState {
             }
             RowCommand::Back if self.selection.is_some() => self.selection = None,
             RowCommand::Mark => {
-                return Some(Out {
-                    mark: self.target(world).map(MarkChange::Toggle),
-                    ..Out::none()
+                return Some(UiRequests {
+                    mark: self.target(world).map(RecordSelectionChange::Toggle),
+                    ..UiRequests::none()
                 });
             }
             RowCommand::Unmark => {
-                return Some(Out {
-                    mark: Some(MarkChange::Clear),
-                    ..Out::none()
+                return Some(UiRequests {
+                    mark: Some(RecordSelectionChange::Clear),
+                    ..UiRequests::none()
                 });
             }
-            RowCommand::FinishAll => return Some(Open::Group(self.list.order().to_vec()).into()),
+            RowCommand::FinishAll => {
+                return Some(DialogToOpen::Group(self.list.row_order().to_vec()).into());
+            }
             RowCommand::LookUpAll => {
-                let shown = self.list.order().iter().filter_map(|id| world.record(id));
-                return Some(Open::LookUp(world.to_look_up(shown)).into());
+                let shown = self
+                    .list
+                    .row_order()
+                    .iter()
+                    .filter_map(|id| world.newest_record_version(id));
+                return Some(DialogToOpen::LookUp(world.ids_by_least_recent_look_up(shown)).into());
             }
             _ => return None,
         }
-        self.sync(world, Reading::No);
+        self.sync(world, FreezeRowOrder::No);
         self.list.take_gone();
-        Some(Out::none())
+        Some(UiRequests::none())
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            canvas.line(
+            canvas.draw_line(
                 area,
-                &not_known("this list", "no data from the database yet"),
+                &data_unavailable_line("this list", "no data from the database yet"),
             );
             return;
         };
-        let answer = self.answer(snapshot);
-        let mut lines = vec![self.head(world, snapshot)];
+        let answer = self.records_query_result(snapshot);
+        let mut lines = vec![self.headline(world, snapshot)];
         if answer.value().is_some() {
-            lines.extend(self.group_lines(world));
-            lines.push(self.order_line(world, snapshot));
+            lines.extend(self.state_or_cause_count_lines(world));
+            lines.push(self.filter_and_sort_line(world, snapshot));
         }
-        lines.extend(marking::line(world, self));
-        lines.extend(rows::arrived(self.list.arrived(), "record", "records"));
-        let rest = sentence(canvas, area, &lines);
-        if let Some(why) = answer.why_not() {
-            let lines = wrapped(
-                &[not_known("this list", why)],
+        lines.extend(marking::marked_records_summary_line(world, self));
+        lines.extend(rows::new_rows_notice(
+            self.list.hidden_new_row_count(),
+            "record",
+            "records",
+        ));
+        let rest = draw_screen_summary(canvas, area, &lines);
+        if let Some(why) = answer.missing_value_reason() {
+            let lines = wrap_lines(
+                &[data_unavailable_line("this list", why)],
                 usize::from(area.width),
                 canvas,
             );
-            canvas.lines(rest, &lines);
+            canvas.draw_lines(rest, &lines);
             return;
         }
-        if self.list.order().is_empty() {
-            let text = match self.unfiltered(world).len() {
+        if self.list.row_order().is_empty() {
+            let text = match self.records_before_filter(world).len() {
                 0 if self.selection.is_some() => {
                     " No payment is left in this group. Press Esc for all."
                 }
@@ -305,23 +321,29 @@ impl Screen for RecordsScreenState {
                  groups."
                 }
             };
-            canvas.line(rest, &Line::plain(text));
+            canvas.draw_line(rest, &Line::plain(text));
             return;
         }
-        self.rows(world, canvas, rest, now);
+        self.draw_rows_and_preview(world, canvas, rest, now);
     }
 }
 
 impl RecordsScreenState {
     /// Draws the rows, with a preview of the selected record beside or below them.
-    fn rows(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let room = canvas.room();
+    fn draw_rows_and_preview(
+        &self,
+        world: &ConsoleData,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        now: Now,
+    ) {
+        let room = canvas.layout_size();
         let (list, preview) = if room.has_preview() {
-            left(area, area.width.saturating_sub(PREVIEW))
+            split_left(area, area.width.saturating_sub(PREVIEW_PANE_WIDTH))
         } else {
             (area, Rect::default())
         };
-        let (rows, below) = bottom(
+        let (rows, below) = split_bottom(
             list,
             if room == LayoutSize::One && list.height > 12 {
                 5
@@ -329,64 +351,64 @@ impl RecordsScreenState {
                 0
             },
         );
-        let ids = self.list.order();
-        let (columns, cells) = columns::for_list(world, ids);
+        let ids = self.list.row_order();
+        let (columns, cells) = columns::record_list_columns(world, ids);
         let what = Table {
             columns: &columns,
             rows: ids.len(),
-            selected: self.list.position(),
+            selected: self.list.cursor_index(),
         };
         let row = |index: usize| {
             ids.get(index)
-                .map(|id| columns::row(world, id, &cells, now))
+                .map(|id| columns::record_row_cells(world, id, &cells, now))
                 .unwrap_or_default()
         };
         let hidden = if rows.width < 76 {
-            table::cards(canvas, rows, what, row)
+            table::draw_rows_as_cards(canvas, rows, what, row)
         } else {
-            table::draw(canvas, rows, what, row)
+            table::draw_table(canvas, rows, what, row)
         };
         let Some(id) = self.list.cursor() else { return };
         if room.has_preview() {
-            let (_, inside) = left(preview, 1);
-            let lines = wrapped(
-                &record::preview_lines(world, id, now),
+            let (_, inside) = split_left(preview, 1);
+            let lines = wrap_lines(
+                &record::record_preview_lines(world, id, now),
                 usize::from(inside.width),
                 canvas,
             );
-            canvas.lines(inside, &lines);
+            canvas.draw_lines(inside, &lines);
         } else {
-            under(world, id, hidden, canvas, below, now);
+            draw_lines_below_list(world, id, hidden, canvas, below, now);
         }
     }
 
-    fn head(&self, world: &World, snapshot: &Snapshot) -> Line {
+    fn headline(&self, world: &ConsoleData, snapshot: &Snapshot) -> Line {
         let pulse = |signal| snapshot.signal_count(signal);
         let (signal, state) = match self.which {
-            Which::Stuck => (Signal::Stuck, "STUCK"),
-            Which::Unknown if !world.has_records() => (Signal::Unknown, "STUCK"),
-            Which::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
+            RecordListKind::Stuck => (Signal::Stuck, "STUCK"),
+            RecordListKind::Unknown if !world.has_idempotency_table() => (Signal::Unknown, "STUCK"),
+            RecordListKind::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
         };
-        let limit = spoken(world.setup.context.policy.stuck_after);
+        let limit = format_duration_for_prose(world.setup.context.policy.stuck_after);
         let more = match self.which {
-            Which::Stuck => format!("their lease expired more than {limit} ago"),
-            Which::Unknown => {
-                match pulse(Signal::Pending).filter(|pending| pending.count.least() > 0) {
+            RecordListKind::Stuck => format!("their lease expired more than {limit} ago"),
+            RecordListKind::Unknown => {
+                match pulse(Signal::Pending).filter(|pending| pending.count.lower_bound() > 0) {
                     Some(pending) => format!(
                         "money may have moved; {} more are pending too long",
                         pending.count
                     ),
-                    None if !world.has_records() => format!("open for more than {limit}"),
+                    None if !world.has_idempotency_table() => format!("open for more than {limit}"),
                     None => "money may have moved".to_owned(),
                 }
             }
         };
         match pulse(signal) {
-            None => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
+            None => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
                 "   the number of payments {}",
                 state.to_lowercase()
             )),
-            Some(p) if p.count.least() == 0 => match snapshot.warnings.first() {
+            Some(p) if p.count.lower_bound() == 0 => match snapshot.warnings.first() {
                 Some(warning) => Line::new(Role::Unknown, format!(" ? {}", warning.what)),
                 None => Line::new(
                     Role::Good,
@@ -400,24 +422,26 @@ impl RecordsScreenState {
                     p.money.to_string()
                 };
                 Line::new(Role::BadgeCritical, format!(" !! {} {state} ", p.count))
-                    .and(Role::Heading, format!("   {money}"))
-                    .and(Role::Dim, format!("   {more}"))
+                    .append_styled(Role::Heading, format!("   {money}"))
+                    .append_styled(Role::Dim, format!("   {more}"))
             }
         }
     }
 
-    /// Returns one line for each group, or only that of the selected one.
-    fn group_lines(&self, world: &World) -> Vec<Line> {
-        let groups = self.groups(world).into_iter();
+    /// Returns one line for each group of payments with the same state or cause, or only the line of the selected
+    /// group.
+    fn state_or_cause_count_lines(&self, world: &ConsoleData) -> Vec<Line> {
+        let groups = self.counts_by_state_or_cause(world).into_iter();
         let shown = groups.filter(|(one, _)| self.selection.as_ref().is_none_or(|own| own == one));
         let role = self
             .selection
             .as_ref()
             .map_or(Role::Normal, |_| Role::Selected);
         let mut lines: Vec<Line> = shown
-            .take(GROUPS)
+            .take(MAX_PAYMENT_GROUPS_SHOWN)
             .map(|(selection, count)| {
-                Line::new(Role::Heading, format!(" {count:>5}  ")).and(role, selection.label())
+                Line::new(Role::Heading, format!(" {count:>5}  "))
+                    .append_styled(role, selection.label())
             })
             .collect();
         if let Some(last) = lines.pop() {
@@ -426,15 +450,18 @@ impl RecordsScreenState {
             } else {
                 "shows one group"
             };
-            lines.push(last.and(Role::Key, "   f ").and(Role::Dim, hint));
+            lines.push(
+                last.append_styled(Role::Key, "   f ")
+                    .append_styled(Role::Dim, hint),
+            );
         }
         lines
     }
 
     /// Describes the filter, the sort order and the number of rows.
-    fn order_line(&self, world: &World, snapshot: &Snapshot) -> Line {
+    fn filter_and_sort_line(&self, world: &ConsoleData, snapshot: &Snapshot) -> Line {
         let glyphs = world.setup.look.glyphs;
-        let arrow = if self.order == Order::Pressing {
+        let arrow = if self.order == SortDirection::Pressing {
             glyphs.order.0
         } else {
             glyphs.order.1
@@ -444,44 +471,47 @@ impl RecordsScreenState {
         } else {
             &self.filter
         };
-        let total = self.unfiltered(world).len();
+        let total = self.records_before_filter(world).len();
         // A poll returns one page of records, so say if there are more.
-        let page = match self.all(snapshot).filter(|_| self.selection.is_none()) {
-            Some(all) if usize::try_from(all.least()).is_ok_and(|all| all > total) => {
+        let page = match self
+            .total_record_count(snapshot)
+            .filter(|_| self.selection.is_none())
+        {
+            Some(all) if usize::try_from(all.lower_bound()).is_ok_and(|all| all > total) => {
                 format!(" (oldest of {all})")
             }
             Some(_) | None => String::new(),
         };
-        if let Some(term) = filter::not_understood(world, &self.filter) {
+        if let Some(term) = filter::first_invalid_filter_term(world, &self.filter) {
             return Line::new(
                 Role::Caution,
                 format!(" ! Invalid filter term {term}. Examples: amount>1000.50 age>1h try>2"),
             );
         }
-        let shown = self.list.order().len();
+        let shown = self.list.row_order().len();
         Line::new(Role::Dim, " Filter: ")
-            .then(filter)
-            .and(Role::Dim, "   Sort: ")
-            .then(format!("{} {arrow}", self.sort.as_str()))
-            .and(
+            .append_plain(filter)
+            .append_styled(Role::Dim, "   Sort: ")
+            .append_plain(format!("{} {arrow}", self.sort.as_str()))
+            .append_styled(
                 Role::Dim,
                 format!("   {shown} of {total}{page}, rows stay in place"),
             )
     }
 
     /// Returns the total number of records, if it is known.
-    fn all(&self, snapshot: &Snapshot) -> Option<Count> {
+    fn total_record_count(&self, snapshot: &Snapshot) -> Option<Count> {
         let count = |signal| snapshot.signal_count(signal).map(|pulse| pulse.count);
         match self.which {
-            Which::Stuck => count(Signal::Stuck),
-            Which::Unknown => match (count(Signal::Unknown)?, count(Signal::Pending)) {
+            RecordListKind::Stuck => count(Signal::Stuck),
+            RecordListKind::Unknown => match (count(Signal::Unknown)?, count(Signal::Pending)) {
                 (Count::Exactly(unknown), Some(Count::Exactly(pending))) => {
                     Some(Count::Exactly(unknown.saturating_add(pending)))
                 }
                 (unknown, pending) => {
                     let least = pending
-                        .map_or(0, Count::least)
-                        .saturating_add(unknown.least());
+                        .map_or(0, Count::lower_bound)
+                        .saturating_add(unknown.lower_bound());
                     Some(Count::MoreThan(least.saturating_sub(1)))
                 }
             },
@@ -490,26 +520,31 @@ impl RecordsScreenState {
 }
 
 /// The maximum width of a record's id in front of a sentence.
-const NAME_WIDTH: usize = 48;
+const MAX_RECORD_NAME_WIDTH: usize = 48;
 
 /// Draws the lines below the list at 80x24: the selected record's state and the note about
 /// deleting.
-fn under(
-    world: &World,
+fn draw_lines_below_list(
+    world: &ConsoleData,
     id: &RecordId,
     hidden: usize,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let (_, area) = top(area, 1);
+    let (_, area) = split_top(area, 1);
     let mut lines = Vec::new();
-    if let Some(record) = world.record(id) {
-        let (sentence, _) = record::sentence_of(world, record, now);
-        let name = cut(&world.name_of(id), NAME_WIDTH, Keep::End, canvas.charset());
-        lines.push(Line::plain(format!(" {name}: ")).then(sentence));
+    if let Some(record) = world.newest_record_version(id) {
+        let (sentence, _) = record::describe_record_state(world, record, now);
+        let name = truncate_to_width(
+            &world.payment_display_label(id),
+            MAX_RECORD_NAME_WIDTH,
+            EndKeptOnTruncation::End,
+            canvas.charset(),
+        );
+        lines.push(Line::plain(format!(" {name}: ")).append_plain(sentence));
     }
-    let mut wrapped = wrapped(&lines, usize::from(area.width), canvas);
+    let mut wrapped = wrap_lines(&lines, usize::from(area.width), canvas);
     wrapped.truncate(2);
     if hidden > 0 {
         wrapped.push(Line::new(
@@ -521,11 +556,11 @@ fn under(
         Role::Dim,
         " Records are never deleted here. Press Del to see why, and what to do instead.",
     ));
-    canvas.lines(area, &wrapped);
+    canvas.draw_lines(area, &wrapped);
 }
 
-/// The number on a tab: `?` when it is not known.
-fn count(world: &World, signal: Signal) -> (String, Role) {
+/// Returns the count that is shown in a tab's title, with its style. It is `?` when the count is not known.
+fn tab_count_label(world: &ConsoleData, signal: Signal) -> (String, Role) {
     let Some(snapshot) = world.snapshot() else {
         return ("?".into(), Role::Unknown);
     };
@@ -533,13 +568,16 @@ fn count(world: &World, signal: Signal) -> (String, Role) {
         None if snapshot.signals_off.contains_key(&signal) => ("-".into(), Role::Dim),
         None => ("?".into(), Role::Unknown),
         // A count of zero is not trusted while rows may be hidden or stale.
-        Some(pulse) if pulse.count.least() == 0 && !snapshot.warnings.is_empty() => {
+        Some(pulse) if pulse.count.lower_bound() == 0 && !snapshot.warnings.is_empty() => {
             ("?".into(), Role::Unknown)
         }
-        Some(pulse) if pulse.count.least() == 0 => ("0".into(), Role::Normal),
+        Some(pulse) if pulse.count.lower_bound() == 0 => ("0".into(), Role::Normal),
         Some(pulse) => {
-            let level = monitor::alarm::level_of(pulse, &world.setup.normals);
-            (pulse.count.short(), super::overview::level_role(level))
+            let level = monitor::alarm::signal_alarm_level(pulse, &world.setup.normals);
+            (
+                pulse.count.format_compact(),
+                super::overview::style_for_alarm_level(level),
+            )
         }
     }
 }

@@ -10,25 +10,27 @@ use ratatui::layout::Rect;
 
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{ListState, Reading, moved};
-use crate::out::Out;
-use crate::place::{Focus, ScreenId};
-use crate::sheet::{Sheet, cell};
-use crate::tab::{Name, Screen};
-use crate::ui::layout::{LayoutSize, bottom, top};
-use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::rows::{self, not_known, or, sentence};
+use crate::list::{FreezeRowOrder, ListState, position_after_motion};
+use crate::out::UiRequests;
+use crate::place::{ScreenFocusTarget, ScreenId};
+use crate::sheet::{ExportSheet, cell_text_or_empty};
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::layout::{LayoutSize, split_bottom, split_top};
+use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::rows::{
+    self, data_unavailable_line, draw_screen_summary, span_or_placeholder,
+};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
-use crate::world::World;
-use guard::acknowledgement::Subject;
+use crate::world::ConsoleData;
+use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::{Finding, is_live_rule};
-use payments::rule::{Breach, Reach, RuleReport, RuleState, Severity};
-use payments::time::{Now, age, format_duration, since};
+use payments::live::{Finding, is_live_reconciliation_rule};
+use payments::rule::{RuleCheckCoverage, RuleReport, RuleState, RuleViolation, Severity};
+use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
 
-const NAME: Name = Name {
+const RULES_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::RULES,
     titles: ["Rules", "Rules"],
     word: "invariants",
@@ -36,20 +38,23 @@ const NAME: Name = Name {
     queries: &["rules"],
 };
 
-/// Rules, and the rows of the rule that is open.
+/// The state of the Rules screen: the list of rules, and the cursor among the violations of the open rule.
 #[derive(Debug, Clone, Default)]
 pub struct RulesScreenState {
     pub list: ListState<String>,
-    /// The row under the cursor inside an open rule.
+    /// The index of the violation under the cursor, while a rule is open.
     pub row: Option<usize>,
 }
 
-fn report<'a>(world: &'a World, state: &RulesScreenState) -> Option<&'a RuleReport> {
+fn selected_rule_report<'a>(
+    world: &'a ConsoleData,
+    state: &RulesScreenState,
+) -> Option<&'a RuleReport> {
     let id = state.list.cursor()?;
     world.snapshot()?.rules.iter().find(|r| &r.rule.id == id)
 }
 
-fn rank(report: &RuleReport) -> u8 {
+fn rule_urgency_rank(report: &RuleReport) -> u8 {
     match (&report.state, report.rule.severity) {
         (RuleState::Violated { .. }, Severity::Critical) => 0,
         (RuleState::Violated { .. }, Severity::Caution | Severity::Unclear) => 1,
@@ -60,50 +65,53 @@ fn rank(report: &RuleReport) -> u8 {
 }
 
 impl Screen for RulesScreenState {
-    fn name(&self) -> Name {
-        NAME
+    fn name(&self) -> ScreenInfo {
+        RULES_TAB_INFO
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         Some(&mut self.list)
     }
 
-    fn target(&self, world: &World) -> Option<RecordId> {
-        let breach = report(world, self)?.breaches().get(self.row?)?;
+    fn target(&self, world: &ConsoleData) -> Option<RecordId> {
+        let breach = selected_rule_report(world, self)?
+            .violations()
+            .get(self.row?)?;
         Some(RecordId {
             scope: breach.scope.clone()?,
             key: breach.key.clone()?,
         })
     }
 
-    fn finding(&self, world: &World) -> Option<Subject> {
-        let report = report(world, self)?;
-        let breach = report.breaches().get(self.row?)?;
-        finding_of(world, report, breach).map(Subject::from)
+    fn finding(&self, world: &ConsoleData) -> Option<FindingToAcknowledge> {
+        let report = selected_rule_report(world, self)?;
+        let breach = report.violations().get(self.row?)?;
+        finding_for_violation(world, report, breach).map(FindingToAcknowledge::from)
     }
 
-    fn focus(&mut self, _: &World, focus: Focus) {
-        if let Focus::Rule(id) = focus {
+    fn focus(&mut self, _: &ConsoleData, focus: ScreenFocusTarget) {
+        if let ScreenFocusTarget::Rule(id) = focus {
             self.list.select(&id);
             self.row = Some(0);
         }
     }
 
     /// Exports the violations of the rule under the cursor, or the list of rules if it has none.
-    fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
-        let Some(broken) = report(world, self).filter(|report| !report.breaches().is_empty())
+    fn sheet(&self, world: &ConsoleData, now: Now) -> Option<ExportSheet> {
+        let Some(broken) =
+            selected_rule_report(world, self).filter(|report| !report.violations().is_empty())
         else {
-            return Some(Sheet::from_table(
+            return Some(ExportSheet::from_table(
                 "rules",
-                COLUMNS,
+                RULE_COLUMNS,
                 world
                     .snapshot()?
                     .rules
                     .iter()
-                    .map(|one| cells(world, one, now)),
+                    .map(|one| rule_row_cells(world, one, now)),
             ));
         };
-        let row = |Breach {
+        let row = |RuleViolation {
                        scope,
                        key,
                        order,
@@ -116,50 +124,52 @@ impl Screen for RulesScreenState {
             let rule = broken.rule.id.clone();
             vec![
                 rule,
-                cell(scope),
-                cell(key),
-                cell(order),
-                cell(payment),
-                cell(reference),
-                cell(money),
-                cell(at),
+                cell_text_or_empty(scope),
+                cell_text_or_empty(key),
+                cell_text_or_empty(order),
+                cell_text_or_empty(payment),
+                cell_text_or_empty(reference),
+                cell_text_or_empty(money),
+                cell_text_or_empty(at),
                 detail,
             ]
         };
-        Some(Sheet::new(
+        Some(ExportSheet::new(
             "breaches",
             "rule,scope,key,order,payment,ref,amount,at,what",
-            broken.breaches().iter().cloned().map(row),
+            broken.violations().iter().cloned().map(row),
         ))
     }
 
-    fn sync(&mut self, world: &World, reading: Reading) {
+    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
         let Some(snapshot) = world.snapshot() else {
             return;
         };
         let mut reports: Vec<&RuleReport> = snapshot.rules.iter().collect();
-        reports.sort_by_key(|r| rank(r));
+        reports.sort_by_key(|r| rule_urgency_rank(r));
         self.list
-            .sync(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
-        let under = report(world, self);
+            .sync_rows(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
+        let under = selected_rule_report(world, self);
         self.row = self
             .row
-            .filter(|row| under.is_some_and(|report| *row < report.breaches().len()));
+            .filter(|row| under.is_some_and(|report| *row < report.violations().len()));
         // Pressing 5 and Enter must open the violation, so move the cursor off a rule that has
         // none.
-        if reading == Reading::No
-            && under.is_some_and(|report| rank(report) > 1)
-            && let Some(worst) = reports.first().filter(|report| rank(report) < 2)
+        if reading == FreezeRowOrder::No
+            && under.is_some_and(|report| rule_urgency_rank(report) > 1)
+            && let Some(worst) = reports
+                .first()
+                .filter(|report| rule_urgency_rank(report) < 2)
         {
             self.list.select(&worst.rule.id);
         }
     }
 
-    fn count(&self, world: &World) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, Role) {
         let Some(snapshot) = world.snapshot() else {
             return ("?".into(), Role::Unknown);
         };
-        let ranks: Vec<u8> = snapshot.rules.iter().map(rank).collect();
+        let ranks: Vec<u8> = snapshot.rules.iter().map(rule_urgency_rank).collect();
         let violated = ranks.iter().filter(|r| **r < 2).count();
         match (
             violated,
@@ -173,99 +183,120 @@ impl Screen for RulesScreenState {
         }
     }
 
-    fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
-        let rows = report(world, self).map_or(0, |report| report.breaches().len());
+    fn on_command(
+        &mut self,
+        world: &ConsoleData,
+        command: RowCommand,
+        now: Now,
+    ) -> Option<UiRequests> {
+        let rows = selected_rule_report(world, self).map_or(0, |report| report.violations().len());
         self.row = match (command, self.row) {
-            (RowCommand::Move(motion), Some(row)) => {
-                Some(moved(row, motion, 5, rows.saturating_sub(1)))
-            }
+            (RowCommand::Move(motion), Some(row)) => Some(position_after_motion(
+                row,
+                motion,
+                5,
+                rows.saturating_sub(1),
+            )),
             (RowCommand::Enter, None) if rows == 0 => {
-                return Some(Out::info("This rule has no violations to show.", now));
+                return Some(UiRequests::info_notice(
+                    "This rule has no violations to show.",
+                    now,
+                ));
             }
             (RowCommand::Enter, None) => Some(0),
             (RowCommand::Back, Some(_)) => None,
             _ => return None,
         };
-        Some(Out::none())
+        Some(UiRequests::none())
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            return canvas.line(
+            return canvas.draw_line(
                 area,
-                &not_known("the rules", "no data from the database yet"),
+                &data_unavailable_line("the rules", "no data from the database yet"),
             );
         };
-        let rest = sentence(canvas, area, &head(world, snapshot, now));
-        let rows_below = report(world, self).map_or(0, |r| r.breaches().len()).max(1);
+        let rest = draw_screen_summary(canvas, area, &rules_header_lines(world, snapshot, now));
+        let rows_below = selected_rule_report(world, self)
+            .map_or(0, |r| r.violations().len())
+            .max(1);
         let wanted = u16::try_from(rows_below)
             .unwrap_or(u16::MAX)
             .saturating_add(4);
-        let most = if canvas.room() == LayoutSize::Card {
+        let most = if canvas.layout_size() == LayoutSize::Card {
             rest.height / 3
         } else {
             rest.height / 2
         };
-        let (list, detail) = bottom(rest, wanted.min(most));
+        let (list, detail) = split_bottom(rest, wanted.min(most));
         let row = |id: &String| {
             snapshot
                 .rules
                 .iter()
                 .find(|r| r.rule.id == *id)
-                .map(|r| cells(world, r, now))
+                .map(|r| rule_row_cells(world, r, now))
         };
-        rows::draw(
+        rows::draw_list_rows(
             canvas,
             list,
-            COLUMNS,
-            (self.list.order(), self.list.position()),
+            RULE_COLUMNS,
+            (self.list.row_order(), self.list.cursor_index()),
             row,
         );
-        if let Some(report) = report(world, self) {
-            breaches(world, report, self.row, canvas, detail, now);
+        if let Some(report) = selected_rule_report(world, self) {
+            draw_violations(world, report, self.row, canvas, detail, now);
         }
     }
 }
 
-const COLUMNS: &[Column] = &[
-    Column::text("ID", 3, 0),
-    Column::text("RULE IN WORDS", 41, 1).up_to(80),
-    Column::text("STATE", 9, 1),
-    Column::numbers("ROWS", 6, 2),
-    Column::text("CHECKED", 8, 3),
+const RULE_COLUMNS: &[Column] = &[
+    Column::for_text("ID", 3, 0),
+    Column::for_text("RULE IN WORDS", 41, 1).with_max_width(80),
+    Column::for_text("STATE", 9, 1),
+    Column::for_numbers("ROWS", 6, 2),
+    Column::for_text("CHECKED", 8, 3),
 ];
 
-const ROW_COLUMNS: &[Column] = &[
-    Column::ids("SCOPE", 9, 2).up_to(16),
-    Column::ids("KEY", 10, 0).up_to(24),
-    Column::ids("PAYMENT", 9, 4).up_to(20),
-    Column::numbers("AMOUNT", 12, 1),
-    Column::text("SINCE", 6, 3),
-    Column::text("WHAT", 20, 1).up_to(80),
+const RECORD_VIOLATION_COLUMNS: &[Column] = &[
+    Column::for_ids("SCOPE", 9, 2).with_max_width(16),
+    Column::for_ids("KEY", 10, 0).with_max_width(24),
+    Column::for_ids("PAYMENT", 9, 4).with_max_width(20),
+    Column::for_numbers("AMOUNT", 12, 1),
+    Column::for_text("SINCE", 6, 3),
+    Column::for_text("WHAT", 20, 1).with_max_width(80),
 ];
 
-/// The columns where no idempotency records are mapped.
-const PAYMENT_COLUMNS: &[Column] = &[
-    Column::ids("ORDER", 8, 0).up_to(24),
-    Column::numbers("AMOUNT", 12, 1),
-    Column::text("SINCE", 6, 3).up_to(17),
-    Column::text("WHAT", 20, 1).up_to(80),
+/// The columns of the table of violations when no idempotency records are mapped.
+const PAYMENT_VIOLATION_COLUMNS: &[Column] = &[
+    Column::for_ids("ORDER", 8, 0).with_max_width(24),
+    Column::for_numbers("AMOUNT", 12, 1),
+    Column::for_text("SINCE", 6, 3).with_max_width(17),
+    Column::for_text("WHAT", 20, 1).with_max_width(80),
 ];
 
-fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
+fn rules_header_lines(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<Line> {
     let all = snapshot
         .rules
         .iter()
         .filter(|r| !matches!(r.state, RuleState::Off { .. }))
         .count();
-    let mut violated: Vec<&RuleReport> = snapshot.rules.iter().filter(|r| rank(r) < 2).collect();
+    let mut violated: Vec<&RuleReport> = snapshot
+        .rules
+        .iter()
+        .filter(|r| rule_urgency_rank(r) < 2)
+        .collect();
     // The headline describes the first row of the table.
-    violated.sort_by_key(|r| rank(r));
-    let unjudged = snapshot.rules.iter().filter(|r| rank(r) == 2).count();
+    violated.sort_by_key(|r| rule_urgency_rank(r));
+    let unjudged = snapshot
+        .rules
+        .iter()
+        .filter(|r| rule_urgency_rank(r) == 2)
+        .count();
     let mut lines = Vec::new();
     match violated.first() {
         Some(first) => {
-            let critical = violated.iter().any(|r| rank(r) == 0);
+            let critical = violated.iter().any(|r| rule_urgency_rank(r) == 0);
             let (sign, role) = if critical {
                 ("!!", Role::Critical)
             } else {
@@ -276,17 +307,20 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
                     role,
                     format!("{sign} {} of {all} rules VIOLATED", violated.len()),
                 )
-                .then(format!(": {}", first.rule.sentence)),
+                .append_plain(format!(": {}", first.rule.sentence)),
             );
             let when = match &first.state {
                 RuleState::Violated { since: when, .. } => {
-                    format!("since {}", since(*when, world.db_now(now)))
+                    format!(
+                        "since {}",
+                        format_hh_mm_dated_unless_today(*when, world.database_time_for_ages(now))
+                    )
                 }
                 RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => {
                     String::new()
                 }
             };
-            let money = first.money();
+            let money = first.total_violation_amount();
             let money = if money.is_empty() {
                 String::new()
             } else if first.may_be_truncated() {
@@ -299,9 +333,10 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
                 first.rule.next
             )));
             let runbook = world.setup.team.runbooks.get(&first.rule.id);
-            lines.extend(runbook.map(|text| Line::new(Role::Dim, "   runbook ").then(text)));
+            lines
+                .extend(runbook.map(|text| Line::new(Role::Dim, "   runbook ").append_plain(text)));
         }
-        None if unjudged == 0 && all > 0 && unaudited(snapshot) == 0 => {
+        None if unjudged == 0 && all > 0 && count_partly_checked_rules(snapshot) == 0 => {
             lines.push(Line::new(
                 Role::Good,
                 format!("ok All {all} rules were checked. No violations."),
@@ -312,46 +347,54 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
                 Role::Good,
                 format!("ok No violations of the {all} rules in recent rows."),
             )
-            .then(format!(
+            .append_plain(format!(
                 " {} are still checking older rows (passed*).",
-                unaudited(snapshot)
+                count_partly_checked_rules(snapshot)
             )),
         ),
         None if all == unjudged => {
-            lines
-                .push(Line::new(Role::Unknown, " ? NOT KNOWN").then("  No rule could be checked."));
+            lines.push(
+                Line::new(Role::Unknown, " ? NOT KNOWN")
+                    .append_plain("  No rule could be checked."),
+            );
         }
-        None => lines.push(Line::new(Role::Unknown, " ? NOT KNOWN").then(format!(
-            "  None of the {} rules that could be checked is violated.",
-            all - unjudged
-        ))),
+        None => lines.push(
+            Line::new(Role::Unknown, " ? NOT KNOWN").append_plain(format!(
+                "  None of the {} rules that could be checked is violated.",
+                all - unjudged
+            )),
+        ),
     }
     if unjudged > 0 {
         lines.push(
             Line::new(Role::Unknown, format!(" ? {unjudged} NOT KNOWN"))
-                .then(": could not be checked, so there may be violations."),
+                .append_plain(": could not be checked, so there may be violations."),
         );
     }
     lines
 }
 
-/// Rules that have not read all rows yet.
-fn unaudited(snapshot: &Snapshot) -> usize {
-    snapshot.rules.iter().filter_map(RuleReport::since).count()
+/// Counts the rules that have not read all rows yet.
+fn count_partly_checked_rules(snapshot: &Snapshot) -> usize {
+    snapshot
+        .rules
+        .iter()
+        .filter_map(RuleReport::checked_back_to)
+        .count()
 }
 
-fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
+fn rule_row_cells(world: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span> {
     let span = |role: Role, text: String| Span { role, text };
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     let ago = |when| format!("{} ago", format_duration(age(when, at)));
     let (sign, role, word, rows, checked) = match &report.state {
         RuleState::Holds {
             checked_at,
-            reach: Reach::Since(_),
+            reach: RuleCheckCoverage::Since(_),
         } => ("ok", Role::Good, "passed*", "0".into(), ago(*checked_at)),
         RuleState::Holds {
             checked_at,
-            reach: Reach::All(_) | Reach::Index(_),
+            reach: RuleCheckCoverage::All(_) | RuleCheckCoverage::Index(_),
         } => ("ok", Role::Good, "passed", "0".into(), ago(*checked_at)),
         RuleState::Violated { checked_at, .. } => {
             let (sign, role) = match report.rule.severity {
@@ -359,7 +402,13 @@ fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
                 Severity::Caution => (" !", Role::Caution),
                 Severity::Unclear => (" ?", Role::Unknown),
             };
-            (sign, role, "VIOLATED", report.count(), ago(*checked_at))
+            (
+                sign,
+                role,
+                "VIOLATED",
+                report.violation_count_label(),
+                ago(*checked_at),
+            )
         }
         RuleState::NotKnown { .. } => (" ?", Role::Unknown, "NOT KNOWN", "-".into(), "-".into()),
         RuleState::Off { .. } => ("  ", Role::Dim, "off", "-".into(), "-".into()),
@@ -375,75 +424,78 @@ fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
 }
 
 /// Draws the violations of the rule under the cursor, or explains why there are none.
-fn breaches(
-    world: &World,
+fn draw_violations(
+    world: &ConsoleData,
     report: &RuleReport,
     selected: Option<usize>,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let (_, area) = top(area, u16::from(area.height > 6));
+    let (_, area) = split_top(area, u16::from(area.height > 6));
     let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id))
-        .then(report.rule.sentence.clone());
-    let is_built_in = report.rule.id.starts_with('I') || is_live_rule(&report.rule.id);
+        .append_plain(report.rule.sentence.clone());
+    let is_built_in =
+        report.rule.id.starts_with('I') || is_live_reconciliation_rule(&report.rule.id);
     let source = Some(&report.rule.file).filter(|_| !is_built_in);
-    let full = full.and(
+    let full = full.append_styled(
         Role::Dim,
         source
             .map(|source| format!("  From {source}."))
             .unwrap_or_default(),
     );
-    let full = wrapped(&[full], usize::from(area.width), canvas);
+    let full = wrap_lines(&[full], usize::from(area.width), canvas);
     let height = u16::try_from(full.len()).unwrap_or(1);
-    let (head, area) = top(area, height);
-    canvas.lines(head, &full);
-    let at = world.db_now(now);
+    let (head, area) = split_top(area, height);
+    canvas.draw_lines(head, &full);
+    let at = world.database_time_for_ages(now);
     match &report.state {
         RuleState::NotKnown { why } => {
             let lines = [
-                Line::new(Role::Unknown, " ? NOT KNOWN").then(format!(": {why}")),
+                Line::new(Role::Unknown, " ? NOT KNOWN").append_plain(format!(": {why}")),
                 Line::new(
                     Role::Dim,
                     " NOT KNOWN means that the rule could not be checked. It may still be \
                      violated.",
                 ),
             ];
-            let lines = wrapped(&lines, usize::from(area.width), canvas);
-            canvas.lines(area, &lines);
+            let lines = wrap_lines(&lines, usize::from(area.width), canvas);
+            canvas.draw_lines(area, &lines);
         }
         RuleState::Off { why } => {
-            let why = wrapped(
+            let why = wrap_lines(
                 &[Line::new(Role::Dim, format!(" off: {why}"))],
                 usize::from(area.width),
                 canvas,
             );
-            canvas.lines(area, &why);
+            canvas.draw_lines(area, &why);
         }
         RuleState::Holds { reach, .. } => {
             let reach = match reach {
-                Reach::Since(back_to) => {
+                RuleCheckCoverage::Since(back_to) => {
                     format!(
                         "No violations since {}. Older rows are still being checked.",
-                        since(*back_to, at)
+                        format_hh_mm_dated_unless_today(*back_to, at)
                     )
                 }
-                Reach::All(_) if is_live_rule(&report.rule.id) => {
+                RuleCheckCoverage::All(_) if is_live_reconciliation_rule(&report.rule.id) => {
                     let summaries = world.snapshot().into_iter().flat_map(|seen| &seen.live);
-                    let sentences = summaries.filter_map(|summary| summary.sentence(at));
+                    let sentences = summaries.filter_map(|summary| summary.summary_sentence(at));
                     sentences.map(|one| one + ". ").collect()
                 }
-                Reach::All(when) => format!(
+                RuleCheckCoverage::All(when) => format!(
                     "No violations in any row, as of {} ago.",
                     format_duration(age(*when, at))
                 ),
-                Reach::Index(name) => format!("The unique index {name} prevents all violations."),
+                RuleCheckCoverage::Index(name) => {
+                    format!("The unique index {name} prevents all violations.")
+                }
             };
-            canvas.line(area, &Line::new(Role::Dim, format!(" {reach}")));
+            canvas.draw_line(area, &Line::new(Role::Dim, format!(" {reach}")));
         }
         RuleState::Violated { breaches, .. } => {
-            let row = |b: &Breach| {
-                let Breach {
+            let row = |b: &RuleViolation| {
+                let RuleViolation {
                     scope,
                     key,
                     payment,
@@ -454,42 +506,53 @@ fn breaches(
                 } = b.clone();
                 let (key, when) = (
                     key.map(|key| key.to_string()).or(reference),
-                    b.at.map(|when| since(when, at)),
+                    b.at.map(|when| format_hh_mm_dated_unless_today(when, at)),
                 );
-                let ids = if world.has_records() {
-                    vec![or(scope, "-"), or(key, "-"), or(payment, "-")]
+                let ids = if world.has_idempotency_table() {
+                    vec![
+                        span_or_placeholder(scope, "-"),
+                        span_or_placeholder(key, "-"),
+                        span_or_placeholder(payment, "-"),
+                    ]
                 } else {
-                    vec![or(world.order_number(b.order.as_ref()).or(key), "-")]
+                    vec![span_or_placeholder(
+                        world.order_number(b.order.as_ref()).or(key),
+                        "-",
+                    )]
                 };
                 Some(
-                    std::iter::once(rows::span(Role::Normal, ""))
+                    std::iter::once(rows::styled_span(Role::Normal, ""))
                         .chain(ids)
                         .chain([
-                            or(money, "-"),
-                            or(when, "-"),
-                            rows::span(Role::Normal, detail),
+                            span_or_placeholder(money, "-"),
+                            span_or_placeholder(when, "-"),
+                            rows::styled_span(Role::Normal, detail),
                         ])
                         .collect(),
                 )
             };
             let chosen = selected.and_then(|row| breaches.get(row));
-            let finding = chosen.and_then(|breach| finding_of(world, report, breach));
+            let finding = chosen.and_then(|breach| finding_for_violation(world, report, breach));
             let link = finding.and_then(|one| one.dashboard.as_deref());
-            let link = crate::dashboard::lines(link.as_slice());
-            let (head, area) = top(area, u16::from(!link.is_empty()));
-            canvas.lines(head, &link);
-            let columns = if world.has_records() {
-                ROW_COLUMNS
+            let link = crate::dashboard::dashboard_link_lines(link.as_slice());
+            let (head, area) = split_top(area, u16::from(!link.is_empty()));
+            canvas.draw_lines(head, &link);
+            let columns = if world.has_idempotency_table() {
+                RECORD_VIOLATION_COLUMNS
             } else {
-                PAYMENT_COLUMNS
+                PAYMENT_VIOLATION_COLUMNS
             };
-            rows::draw(canvas, area, columns, (breaches, selected), row);
+            rows::draw_list_rows(canvas, area, columns, (breaches, selected), row);
         }
     }
 }
 
-/// Returns the finding of live reconciliation that a violation stands for.
-fn finding_of<'w>(world: &'w World, report: &RuleReport, breach: &Breach) -> Option<&'w Finding> {
+/// Returns the live reconciliation finding that corresponds to a rule violation.
+fn finding_for_violation<'w>(
+    world: &'w ConsoleData,
+    report: &RuleReport,
+    breach: &RuleViolation,
+) -> Option<&'w Finding> {
     let mut findings = world.snapshot()?.live.iter().flat_map(|one| &one.findings);
-    findings.find(|one| one.kind.rule() == report.rule.id && one.breach() == *breach)
+    findings.find(|one| one.kind.rule_id() == report.rule.id && one.to_rule_violation() == *breach)
 }

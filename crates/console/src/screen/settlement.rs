@@ -14,36 +14,36 @@ use std::collections::BTreeMap;
 
 use ratatui::layout::Rect;
 
-use super::records::Order;
+use super::records::SortDirection;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{ListState, Reading};
-use crate::out::Out;
+use crate::list::{FreezeRowOrder, ListState};
+use crate::out::UiRequests;
 use crate::place::{ScreenId, TimeFormat};
-use crate::sheet::Sheet;
-use crate::tab::{Name, Screen};
-use crate::ui::layout::{bottom, left, top};
-use crate::ui::widgets::panel::{panel, wrapped};
-use crate::ui::widgets::rows::{self, sentence, span};
-use crate::ui::widgets::table::{Column, Form};
+use crate::sheet::ExportSheet;
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::layout::{split_bottom, split_left, split_top};
+use crate::ui::widgets::panel::{draw_panel, wrap_lines};
+use crate::ui::widgets::rows::{self, draw_screen_summary, styled_span};
+use crate::ui::widgets::table::{Column, TableLayout};
 use crate::ui::{Canvas, Line, Role, Span};
-use crate::world::World;
-use guard::acknowledgement::Subject;
+use crate::world::ConsoleData;
+use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::RecordId;
-use payments::settlement::{Break, BreakKind, Reconciliation, Report};
-use payments::text::safe_value;
-use payments::time::{Instant, Now, age, format_duration, since};
+use payments::settlement::{Break, BreakKind, LoadedSettlementReport, Reconciliation};
+use payments::text::safe_truncated_text;
+use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
 
 mod files;
 mod head;
 mod summary;
 mod weigh;
 
-pub use weigh::Sort;
+pub use weigh::BreakSortKey;
 
-const NAME: Name = Name {
+const SETTLEMENT_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::SETTLEMENT,
     titles: ["Settlement", "Settled"],
     word: "reconciliation",
@@ -51,116 +51,137 @@ const NAME: Name = Name {
     queries: &["get_reports", "get_breaks"],
 };
 
-/// Breaks by their numbers, and how they are shown.
+/// The state of the Settlement screen: the listed settlement breaks by their numbers, the filter and the sort order.
 #[derive(Debug, Clone, Default)]
 pub struct SettlementScreenState {
     pub list: ListState<i64>,
-    /// The kind that is shown, or `None` for all kinds.
+    /// The kind of settlement break that is shown, or `None` for all kinds.
     pub kind: Option<BreakKind>,
     /// The sort key.
-    pub sort: Sort,
-    pub order: Order,
+    pub sort: BreakSortKey,
+    pub order: SortDirection,
 }
 
 impl Screen for SettlementScreenState {
-    fn name(&self) -> Name {
-        NAME
+    fn name(&self) -> ScreenInfo {
+        SETTLEMENT_TAB_INFO
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         Some(&mut self.list)
     }
 
-    fn target(&self, world: &World) -> Option<RecordId> {
-        under_cursor(world, self)?.record.clone()
+    fn target(&self, world: &ConsoleData) -> Option<RecordId> {
+        selected_settlement_break(world, self)?.record.clone()
     }
 
-    fn finding(&self, world: &World) -> Option<Subject> {
-        under_cursor(world, self).map(Subject::from)
+    fn finding(&self, world: &ConsoleData) -> Option<FindingToAcknowledge> {
+        selected_settlement_break(world, self).map(FindingToAcknowledge::from)
     }
 
-    fn copied(&self, world: &World) -> Option<String> {
-        let one = under_cursor(world, self)?;
-        Some(safe_value(&summary::copied(one, report_of(known(world)?, one))).into_owned())
+    fn copied(&self, world: &ConsoleData) -> Option<String> {
+        let one = selected_settlement_break(world, self)?;
+        Some(
+            safe_truncated_text(&summary::break_clipboard_text(
+                one,
+                settlement_report_of_break(loaded_settlement_results(world)?, one),
+            ))
+            .into_owned(),
+        )
     }
 
-    fn sheet(&self, world: &World, _: Now) -> Option<Sheet> {
-        let all = known(world)?;
+    fn sheet(&self, world: &ConsoleData, _: Now) -> Option<ExportSheet> {
+        let all = loaded_settlement_results(world)?;
         let by_number: BTreeMap<i64, &Break> =
             all.breaks.iter().map(|one| (one.number, one)).collect();
-        Some(files::breaks(
+        Some(files::breaks_export_sheet(
             all,
             self.list
-                .order()
+                .row_order()
                 .iter()
                 .filter_map(|number| by_number.get(number).copied()),
         ))
     }
 
-    fn count(&self, world: &World) -> (String, Role) {
+    fn count(&self, world: &ConsoleData) -> (String, Role) {
         match world
             .snapshot()
-            .map(|snapshot| (&snapshot.reconciliation, old_breaks(snapshot)))
+            .map(|snapshot| (&snapshot.reconciliation, count_overdue_breaks(snapshot)))
         {
             Some((Answer::Known { value, .. }, _)) if value.reports.is_empty() => {
                 (String::new(), Role::Normal)
             }
-            Some((Answer::Known { value, .. }, Some((1.., _)))) => (value.count(), Role::Caution),
-            Some((Answer::Known { value, .. }, _)) => (value.count(), Role::Normal),
+            Some((Answer::Known { value, .. }, Some((1.., _)))) => {
+                (value.break_count_label(), Role::Caution)
+            }
+            Some((Answer::Known { value, .. }, _)) => (value.break_count_label(), Role::Normal),
             Some((Answer::Off { .. }, _)) => ("-".into(), Role::Dim),
             Some((Answer::NotKnown { .. }, _)) | None => ("?".into(), Role::Unknown),
         }
     }
 
-    fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
+    fn on_command(
+        &mut self,
+        world: &ConsoleData,
+        command: RowCommand,
+        now: Now,
+    ) -> Option<UiRequests> {
         match command {
             RowCommand::Enter if self.list.cursor().is_some() => {
                 let none = "No record is known for this break. Press y to copy its details, so that you \
                  can ask the provider.";
-                return Some(Out::record_or(self.target(world), NAME.id, none, now));
+                return Some(UiRequests::open_record_or_explain(
+                    self.target(world),
+                    SETTLEMENT_TAB_INFO.id,
+                    none,
+                    now,
+                ));
             }
             RowCommand::Sort => self.sort = self.sort.next(),
-            RowCommand::Reverse => self.order = self.order.other(),
+            RowCommand::Reverse => self.order = self.order.reversed(),
             RowCommand::Only => {
-                self.kind = known(world).and_then(|all| weigh::next_kind(self.kind, &all.breaks));
+                self.kind = loaded_settlement_results(world)
+                    .and_then(|all| weigh::next_kind_with_breaks(self.kind, &all.breaks));
             }
             _ => return None,
         }
-        self.sync(world, Reading::No);
-        Some(Out::none())
+        self.sync(world, FreezeRowOrder::No);
+        Some(UiRequests::none())
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let Some(all) = known(world) else {
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(all) = loaded_settlement_results(world) else {
             let why = world
                 .snapshot()
                 .map_or(Some("no data from the database yet"), |seen| {
-                    seen.reconciliation.why_not()
+                    seen.reconciliation.missing_value_reason()
                 });
-            return rows::instead(canvas, area, "settlement breaks", why);
+            return rows::draw_unavailable_reason(canvas, area, "settlement breaks", why);
         };
         if all.reports.is_empty() {
-            sentence(canvas, area, &head::no_report());
+            draw_screen_summary(canvas, area, &head::no_settlement_report_lines());
             return;
         }
-        let rest = sentence(
+        let rest = draw_screen_summary(
             canvas,
             area,
-            &head::lines(world, all, self, canvas.charset(), now),
+            &head::settlement_summary_lines(world, all, self, canvas.charset(), now),
         );
-        let (rest, dictum) = bottom(rest, u16::from(rest.height > 4));
-        canvas.line(dictum, &Line::new(Role::Dim, QUESTION));
-        if canvas.room().has_preview() {
-            let (list, beside) = left(rest, rest.width.saturating_sub(46));
-            breaks(world, self, all, canvas, list, now);
-            beside_breaks(world, self, all, canvas, beside, now);
+        let (rest, dictum) = split_bottom(rest, u16::from(rest.height > 4));
+        canvas.draw_line(dictum, &Line::new(Role::Dim, READ_ONLY_REMINDER));
+        if canvas.layout_size().has_preview() {
+            let (list, beside) = split_left(rest, rest.width.saturating_sub(46));
+            draw_settlement_breaks(world, self, all, canvas, list, now);
+            draw_break_details_and_reports(world, self, all, canvas, beside, now);
         } else {
-            breaks(world, self, all, canvas, rest, now);
+            draw_settlement_breaks(world, self, all, canvas, rest, now);
         }
     }
 
-    fn sync(&mut self, world: &World, reading: Reading) {
-        let Some(all) = known(world) else { return };
+    fn sync(&mut self, world: &ConsoleData, reading: FreezeRowOrder) {
+        let Some(all) = loaded_settlement_results(world) else {
+            return;
+        };
         // Reset the filter when its last break is settled, or an empty list would hide the other
         // kinds.
         if !all.breaks.iter().any(|one| Some(one.kind) == self.kind) {
@@ -171,77 +192,89 @@ impl Screen for SettlementScreenState {
             .iter()
             .filter(|one| self.kind.is_none_or(|kind| one.kind == kind))
             .collect();
-        shown.sort_by(|a, b| weigh::compare(self.sort, a, b));
-        if self.order == Order::Reversed {
+        shown.sort_by(|a, b| weigh::compare_breaks_by_urgency(self.sort, a, b));
+        if self.order == SortDirection::Reversed {
             shown.reverse();
         }
         self.list
-            .sync(shown.into_iter().map(|one| one.number).collect(), reading);
+            .sync_rows(shown.into_iter().map(|one| one.number).collect(), reading);
     }
 }
 
-fn known(world: &World) -> Option<&Reconciliation> {
+fn loaded_settlement_results(world: &ConsoleData) -> Option<&Reconciliation> {
     world.snapshot()?.reconciliation.value()
 }
 
-fn under_cursor<'a>(world: &'a World, state: &SettlementScreenState) -> Option<&'a Break> {
+fn selected_settlement_break<'a>(
+    world: &'a ConsoleData,
+    state: &SettlementScreenState,
+) -> Option<&'a Break> {
     let number = state.list.cursor()?;
-    known(world)?
+    loaded_settlement_results(world)?
         .breaks
         .iter()
         .find(|one| one.number == *number)
 }
 
-fn report_of<'a>(all: &'a Reconciliation, one: &Break) -> Option<&'a Report> {
+fn settlement_report_of_break<'a>(
+    all: &'a Reconciliation,
+    one: &Break,
+) -> Option<&'a LoadedSettlementReport> {
     all.reports.iter().find(|report| report.hash == one.report)
 }
 
-/// Returns the number of breaks older than a day and the time of the oldest, or `None` if not
-/// known.
-pub fn old_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
+/// Returns the number of settlement breaks older than a day and the time of the oldest, or `None` if not known.
+pub fn count_overdue_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
     let all = snapshot.reconciliation.value()?;
     let old = all
         .breaks
         .iter()
-        .map(weigh::since_of)
-        .filter(|when| age(*when, snapshot.db_now) > weigh::OLD);
+        .map(weigh::break_start_time)
+        .filter(|when| age(*when, snapshot.db_now) > weigh::OVERDUE_BREAK_AGE);
     Some((old.clone().count(), old.min()))
 }
 
-const COLUMNS: &[Column] = &[
-    Column::text("ID", 6, 0).up_to(10),
-    Column::text("KIND", 9, 1),
-    Column::numbers("OURS", 12, 1).up_to(22),
-    Column::numbers("THEIRS", 12, 1).up_to(22),
-    Column::numbers("DIFFER BY", 11, 3).up_to(22),
-    Column::text("AGE", 6, 2).up_to(16),
-    Column::text("OWNER", 6, 2).up_to(16),
-    Column::ids("PROVIDER ID", 12, 4).up_to(28),
+const BREAK_COLUMNS: &[Column] = &[
+    Column::for_text("ID", 6, 0).with_max_width(10),
+    Column::for_text("KIND", 9, 1),
+    Column::for_numbers("OURS", 12, 1).with_max_width(22),
+    Column::for_numbers("THEIRS", 12, 1).with_max_width(22),
+    Column::for_numbers("DIFFER BY", 11, 3).with_max_width(22),
+    Column::for_text("AGE", 6, 2).with_max_width(16),
+    Column::for_text("OWNER", 6, 2).with_max_width(16),
+    Column::for_ids("PROVIDER ID", 12, 4).with_max_width(28),
 ];
 
-fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
-    let at = world.db_now(now);
-    let (sign, role) = summary::sign_of(one.kind);
-    let when = weigh::since_of(one);
+fn break_row_cells(world: &ConsoleData, one: &Break, now: Now) -> Vec<Span> {
+    let at = world.database_time_for_ages(now);
+    let (sign, role) = summary::break_severity_marker(one.kind);
+    let when = weigh::break_start_time(one);
     let when = match world.zone {
         TimeFormat::Ages => format_duration(age(when, at)),
-        TimeFormat::Utc => since(when, at),
+        TimeFormat::Utc => format_hh_mm_dated_unless_today(when, at),
     };
-    let differ = weigh::difference(one).map_or_else(|| "-".to_owned(), |money| money.to_string());
+    let differ = weigh::break_amount_difference(one)
+        .map_or_else(|| "-".to_owned(), |money| money.to_string());
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     vec![
-        span(role, sign),
-        span(Role::Normal, format!("rb_{}", one.number)),
-        span(role, one.kind.as_str()),
-        span(Role::Normal, summary::side(one.ours.as_ref())),
-        span(Role::Normal, summary::side(one.theirs.as_ref())),
-        span(Role::Normal, differ),
-        span(Role::Normal, when),
-        span(
+        styled_span(role, sign),
+        styled_span(Role::Normal, format!("rb_{}", one.number)),
+        styled_span(role, one.kind.as_str()),
+        styled_span(
+            Role::Normal,
+            summary::format_amount_or_dash(one.ours.as_ref()),
+        ),
+        styled_span(
+            Role::Normal,
+            summary::format_amount_or_dash(one.theirs.as_ref()),
+        ),
+        styled_span(Role::Normal, differ),
+        styled_span(Role::Normal, when),
+        styled_span(
             Role::Normal,
             or_dash(one.owner.as_ref().map(ToString::to_string)),
         ),
-        span(
+        styled_span(
             Role::Normal,
             or_dash(one.provider_ref.as_ref().map(ToString::to_string)),
         ),
@@ -249,90 +282,96 @@ fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
 }
 
 /// The reminder that is always shown at the bottom of this screen.
-const QUESTION: &str =
+const READ_ONLY_REMINDER: &str =
     " A break is a difference to check, not always an error. This tab only reads.";
 
-/// Kinds, ages and the list; in a small window also a line about the break under the cursor.
-fn breaks(
-    world: &World,
+/// Draws the counts of settlement breaks by kind and by age, and the list of breaks. A small window also gets a line
+/// about the break under the cursor.
+fn draw_settlement_breaks(
+    world: &ConsoleData,
     state: &SettlementScreenState,
     all: &Reconciliation,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let at = world.db_now(now);
-    let rest = if area.height >= 13 && rows::form(area) == Form::Rows {
-        let (kinds, rest) = top(area, 6);
-        head::kinds(canvas, kinds, all, state.kind, at);
+    let at = world.database_time_for_ages(now);
+    let rest = if area.height >= 13 && rows::table_layout_for_area(area) == TableLayout::Rows {
+        let (kinds, rest) = split_top(area, 6);
+        head::draw_break_kinds_table(canvas, kinds, all, state.kind, at);
         rest
     } else {
-        let (line, rest) = top(area, u16::from(area.height > 5));
-        canvas.line(line, &head::kinds_line(all));
+        let (line, rest) = split_top(area, u16::from(area.height > 5));
+        canvas.draw_line(line, &head::break_counts_by_kind_line(all));
         rest
     };
-    let (ages, rest) = top(rest, u16::from(rest.height > 5));
-    canvas.line(ages, &head::ages_line(all, at));
-    let (_, rest) = top(rest, u16::from(rest.height > 7));
-    let (list, under) = bottom(
+    let (ages, rest) = split_top(rest, u16::from(rest.height > 5));
+    canvas.draw_line(ages, &head::break_counts_by_age_line(all, at));
+    let (_, rest) = split_top(rest, u16::from(rest.height > 7));
+    let (list, under) = split_bottom(
         rest,
-        u16::from(!canvas.room().has_preview() && rest.height > 3),
+        u16::from(!canvas.layout_size().has_preview() && rest.height > 3),
     );
     if all.breaks.is_empty() {
-        canvas.line(list, &head::nothing_open(all));
+        canvas.draw_line(list, &head::no_open_breaks_line(all));
         return;
     }
     let row = |number: &i64| {
         all.breaks
             .iter()
             .find(|one| one.number == *number)
-            .map(|one| cells(world, one, now))
+            .map(|one| break_row_cells(world, one, now))
     };
-    rows::draw(
+    rows::draw_list_rows(
         canvas,
         list,
-        COLUMNS,
-        (state.list.order(), state.list.position()),
+        BREAK_COLUMNS,
+        (state.list.row_order(), state.list.cursor_index()),
         row,
     );
-    if let Some(one) = under_cursor(world, state) {
-        canvas.line(under, &summary::short_line(one));
+    if let Some(one) = selected_settlement_break(world, state) {
+        canvas.draw_line(under, &summary::break_summary_line(one));
     }
 }
 
-/// The height reserved for the reports below the details of a break.
-const REPORTS_HEIGHT: u16 = 9;
+/// The height reserved for the list of settlement reports below the details of a break.
+const REPORT_LIST_HEIGHT: u16 = 9;
 
-/// Draws the selected break's details and the reports, in windows of 120 columns or more.
-fn beside_breaks(
-    world: &World,
+/// Draws the selected break's details and the list of settlement reports, in windows of 120 columns or more.
+fn draw_break_details_and_reports(
+    world: &ConsoleData,
     state: &SettlementScreenState,
     all: &Reconciliation,
     canvas: &mut Canvas<'_>,
     area: Rect,
     now: Now,
 ) {
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     let mut below = area;
-    if let Some(one) = under_cursor(world, state) {
-        let lines = summary::detail_lines(one, report_of(all, one), at);
-        let lines = wrapped(&lines, usize::from(area.width.saturating_sub(4)), canvas);
+    if let Some(one) = selected_settlement_break(world, state) {
+        let lines =
+            summary::settlement_break_detail_lines(one, settlement_report_of_break(all, one), at);
+        let lines = wrap_lines(&lines, usize::from(area.width.saturating_sub(4)), canvas);
         let wanted = u16::try_from(lines.len())
             .unwrap_or(u16::MAX)
             .saturating_add(2);
         let most = if area.height > 24 {
-            area.height.saturating_sub(REPORTS_HEIGHT)
+            area.height.saturating_sub(REPORT_LIST_HEIGHT)
         } else {
             area.height
         };
-        let (place, rest) = top(area, wanted.min(most));
-        let inside = panel(canvas, place, "BREAK");
-        canvas.lines(inside, &lines);
+        let (place, rest) = split_top(area, wanted.min(most));
+        let inside = draw_panel(canvas, place, "BREAK");
+        canvas.draw_lines(inside, &lines);
         below = rest;
     }
     if below.height > 4 {
-        let inside = panel(canvas, below, "REPORTS");
-        let lines = wrapped(&head::reports(all, at), usize::from(inside.width), canvas);
-        canvas.lines(inside, &lines);
+        let inside = draw_panel(canvas, below, "REPORTS");
+        let lines = wrap_lines(
+            &head::settlement_report_list_lines(all, at),
+            usize::from(inside.width),
+            canvas,
+        );
+        canvas.draw_lines(inside, &lines);
     }
 }

@@ -5,29 +5,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use monitor::store_error::StoreError;
 use ratatui::layout::Rect;
 
-use crate::effect::{Effect, SearchNumber, TicketWish};
+use crate::effect::{Effect, SearchSequenceNumber, SupportScreenRequest};
 use crate::keys::keymap::RowCommand;
-use crate::list::{Cursor, ListState, Reading};
-use crate::out::{Open, Out};
+use crate::list::{Cursor, FreezeRowOrder, ListState};
+use crate::out::{DialogToOpen, UiRequests};
 use crate::place::{Place, ScreenId};
-use crate::tab::{Name, Screen};
-use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::rows::{self, not_known, sentence};
+use crate::tab::{Screen, ScreenInfo};
+use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use payments::ids::RecordId;
-use payments::text::wide::wrap;
+use payments::text::wide::wrap_to_width;
 use payments::time::Instant;
 use payments::time::Now;
-use triage::candidates::{Candidate, MOST_CANDIDATES};
-use triage::search_term::{SearchTerms, unused_sentence};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
+use triage::search_term::{SearchTermQueue, unused_terms_message};
 
-/// The number of rows of typed text that are shown, counted from the end.
-const TYPED_ROWS: usize = 4;
+/// The maximum number of rows of typed text that the search box shows, counted from the end.
+const MAX_SEARCH_BOX_ROWS: usize = 4;
 
-const NAME: Name = Name {
-    id: ScreenId::TICKET,
+const TICKET_SCREEN_INFO: ScreenInfo = ScreenInfo {
+    id: ScreenId::SUPPORT_TICKET,
     titles: ["Ticket", "Ticket"],
     word: "ticket",
     says: "Ticket: whether a customer was charged twice, and what to reply",
@@ -36,74 +36,75 @@ const NAME: Name = Name {
 
 /// The progress of the search.
 #[derive(Debug, Clone, Default)]
-enum Finding {
+enum SearchProgress {
     #[default]
     Nothing,
     /// The results so far, while more terms are being searched for.
-    Asked(Vec<Candidate>),
-    Found(Vec<Candidate>),
+    Asked(Vec<PaymentSearchMatch>),
+    Found(Vec<PaymentSearchMatch>),
     Failed(String),
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct TicketScreenState {
-    /// The text of the box with its cursor, while somebody types.
+    /// The text of the search box with its cursor, while somebody types.
     pub typed: Option<String>,
     /// The search text, as it was typed.
     pub asked: String,
-    search_number: SearchNumber,
-    finding: Finding,
+    search_number: SearchSequenceNumber,
+    finding: SearchProgress,
     /// The words of the search text that have not been tried yet. Any of them may be an id.
-    terms: SearchTerms,
+    terms: SearchTermQueue,
     list: ListState<RecordId>,
-    /// The weak matches of earlier searches, whose pages the history of screens can show again.
+    /// The records that earlier searches matched only weakly, each with the reason. They are kept because going back in
+    /// the history can show their pages again.
     earlier_weak: BTreeMap<RecordId, &'static str>,
 }
 
 /// How a search led to the record that is open.
 #[derive(Debug, Clone, Default)]
-pub struct Search {
+pub struct SearchMatchDetails {
     pub text: Option<String>,
-    /// The reason why the record may be another customer's.
+    /// The reason why the search match is uncertain, so that the record may be another customer's.
     pub weakness: Option<&'static str>,
-    /// A sentence about the terms that were not used.
+    /// A sentence about the search terms that were not used.
     pub unused: Option<String>,
 }
 
 impl TicketScreenState {
-    /// Describes how a search found a record. It is empty if none did.
-    pub fn search_for(&self, id: &RecordId) -> Search {
-        let own = self.found().iter().filter(|one| one.id == *id);
+    /// Describes how a search found a record. The description is empty if no search found the record.
+    pub fn search_match_details(&self, id: &RecordId) -> SearchMatchDetails {
+        let own = self.search_results().iter().filter(|one| one.id == *id);
         // The strongest of its matches counts.
-        match own.map(|one| one.weakness(&self.asked)).min() {
-            Some(weakness) => Search {
+        match own.map(|one| one.weak_match_reason(&self.asked)).min() {
+            Some(weakness) => SearchMatchDetails {
                 text: Some(self.asked.clone()),
                 weakness,
-                unused: unused_sentence(self.terms.unused()),
+                unused: unused_terms_message(self.terms.unused_terms()),
             },
-            None => Search {
+            None => SearchMatchDetails {
                 weakness: self.earlier_weak.get(id).copied(),
-                ..Search::default()
+                ..SearchMatchDetails::default()
             },
         }
     }
 
-    fn found(&self) -> &[Candidate] {
-        if let Finding::Found(found) = &self.finding {
+    fn search_results(&self) -> &[PaymentSearchMatch] {
+        if let SearchProgress::Found(found) = &self.finding {
             found
         } else {
             &[]
         }
     }
 
-    pub fn ask(&mut self, text: &str, at: Instant) -> Out {
+    pub fn start_search(&mut self, text: &str, at: Instant) -> UiRequests {
         let (search_number, terms) = (
-            SearchNumber(self.search_number.0.saturating_add(1)),
-            SearchTerms::from_text(text, at),
+            SearchSequenceNumber(self.search_number.0.saturating_add(1)),
+            SearchTermQueue::from_text(text, at),
         );
         let mut earlier_weak = std::mem::take(&mut self.earlier_weak);
-        for one in self.found() {
-            match self.search_for(&one.id).weakness {
+        for one in self.search_results() {
+            match self.search_match_details(&one.id).weakness {
                 Some(weakness) => earlier_weak.insert(one.id.clone(), weakness),
                 None => earlier_weak.remove(&one.id),
             };
@@ -115,125 +116,145 @@ impl TicketScreenState {
             terms,
             ..Self::default()
         };
-        self.look_on(Vec::new())
+        self.continue_search(Vec::new())
     }
 
-    pub fn on_found(
+    pub fn on_search_result(
         &mut self,
-        search_number: SearchNumber,
-        found: Result<Vec<Candidate>, StoreError>,
-    ) -> Out {
+        search_number: SearchSequenceNumber,
+        found: Result<Vec<PaymentSearchMatch>, StoreError>,
+    ) -> UiRequests {
         match (&self.finding, found) {
             _ if search_number != self.search_number => {}
-            (Finding::Asked(before), Ok(found)) => {
-                let all = [before.clone(), self.terms.check(found)].concat();
-                return self.look_on(all);
+            (SearchProgress::Asked(before), Ok(found)) => {
+                let all = [before.clone(), self.terms.filter_results(found)].concat();
+                return self.continue_search(all);
             }
-            (Finding::Asked(before), Err(StoreError::TimedOut { .. }))
+            (SearchProgress::Asked(before), Err(StoreError::TimedOut { .. }))
                 if self.terms.skip_after_timeout() =>
             {
-                return self.look_on(before.clone());
+                return self.continue_search(before.clone());
             }
-            (_, Err(why)) => self.finding = Finding::Failed(why.to_string()),
+            (_, Err(why)) => self.finding = SearchProgress::Failed(why.to_string()),
             (_, Ok(_)) => {}
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Looks for the next term, or shows what was found.
-    fn look_on(&mut self, found: Vec<Candidate>) -> Out {
+    /// Searches for the next search term, or shows the results if the search is over.
+    fn continue_search(&mut self, found: Vec<PaymentSearchMatch>) -> UiRequests {
         if let Some(term) = self.terms.next(found.len()) {
-            self.finding = Finding::Asked(found);
-            return Effect::Ticket(TicketWish::Find(self.search_number, term)).into();
+            self.finding = SearchProgress::Asked(found);
+            return Effect::Ticket(SupportScreenRequest::Find(self.search_number, term)).into();
         }
-        if let Some(gap) = self.terms.gap().filter(|_| found.is_empty()) {
-            self.finding = Finding::Failed(gap);
-            return Out::none();
+        if let Some(gap) = self
+            .terms
+            .incomplete_search_warning()
+            .filter(|_| found.is_empty())
+        {
+            self.finding = SearchProgress::Failed(gap);
+            return UiRequests::none();
         }
         let mut seen = BTreeSet::new();
-        self.list.sync(
+        self.list.sync_rows(
             found
                 .iter()
                 .map(|one| &one.id)
                 .filter(|id| seen.insert(*id))
                 .cloned()
                 .collect(),
-            Reading::No,
+            FreezeRowOrder::No,
         );
-        let out = direct(&found, &self.asked)
-            .map_or_else(Out::none, |id| Out::to(Place::Ticket(id.clone(), NAME.id)));
-        self.finding = Finding::Found(found);
+        let out = record_to_open_directly(&found, &self.asked)
+            .map_or_else(UiRequests::none, |id| {
+                UiRequests::navigate_to(Place::Ticket(id.clone(), TICKET_SCREEN_INFO.id))
+            });
+        self.finding = SearchProgress::Found(found);
         out
     }
 }
 
-/// Returns the record to open directly, if the match is not weak and all results belong to one
-/// order of one scope.
-pub fn direct<'a>(candidates: &'a [Candidate], asked: &str) -> Option<&'a RecordId> {
-    let first = candidates
-        .first()
-        .filter(|one| one.weakness(asked).is_none() && candidates.len() < MOST_CANDIDATES)?;
-    let same = |one: &Candidate| {
+/// Returns the search result to open directly, if the match is not weak and all results belong to one order of one
+/// scope.
+pub fn record_to_open_directly<'a>(
+    candidates: &'a [PaymentSearchMatch],
+    asked: &str,
+) -> Option<&'a RecordId> {
+    let first = candidates.first().filter(|one| {
+        one.weak_match_reason(asked).is_none() && candidates.len() < MAX_SEARCH_CANDIDATES
+    })?;
+    let same = |one: &PaymentSearchMatch| {
         one.id == first.id
             || (one.id.scope == first.id.scope && one.order.is_some() && one.order == first.order)
     };
     candidates.iter().all(same).then_some(&first.id)
 }
 
-/// Returns the text of a cell. A column is left out if no candidate has one.
-type Cell = fn(&Candidate) -> Option<String>;
+/// A function that returns the text of a search result's cell. A column is left out if no result has a value for it.
+type SearchResultCellFormatter = fn(&PaymentSearchMatch) -> Option<String>;
 
-const COLUMNS: [(Column, Cell); 8] = [
-    (Column::ids("ORDER", 8, 0).up_to(24), |one| {
+const SEARCH_RESULT_COLUMNS: [(Column, SearchResultCellFormatter); 8] = [
+    (Column::for_ids("ORDER", 8, 0).with_max_width(24), |one| {
         one.order_number().map(ToString::to_string)
     }),
-    (Column::text("CUSTOMER", 14, 1).up_to(32), |one| {
-        one.names.customer().map(str::to_owned)
-    }),
-    (Column::numbers("AMOUNT", 12, 0).up_to(18), |one| {
-        let money = one.money.as_ref().map(ToString::to_string);
-        money.or_else(|| Some("NOT KNOWN".to_owned()))
-    }),
-    (Column::text("WHEN (UTC)", 17, 0), |one| {
+    (
+        Column::for_text("CUSTOMER", 14, 1).with_max_width(32),
+        |one| one.names.customer_email_or_id().map(str::to_owned),
+    ),
+    (
+        Column::for_numbers("AMOUNT", 12, 0).with_max_width(18),
+        |one| {
+            let money = one.money.as_ref().map(ToString::to_string);
+            money.or_else(|| Some("NOT KNOWN".to_owned()))
+        },
+    ),
+    (Column::for_text("WHEN (UTC)", 17, 0), |one| {
         Some(one.at?.format("%Y-%m-%d %H:%MZ").to_string())
     }),
-    (Column::text("MATCHED", 14, 2).up_to(30), |one| {
-        Some(one.why.clone())
+    (
+        Column::for_text("MATCHED", 14, 2).with_max_width(30),
+        |one| Some(one.why.clone()),
+    ),
+    (Column::for_ids("SCOPE", 8, 0).with_max_width(18), |one| {
+        one.has_idempotency_record()
+            .then(|| one.id.scope.to_string())
     }),
-    (Column::ids("SCOPE", 8, 0).up_to(18), |one| {
-        one.has_record().then(|| one.id.scope.to_string())
+    (Column::for_ids("KEY", 10, 3).with_max_width(24), |one| {
+        one.has_idempotency_record().then(|| one.id.key.to_string())
     }),
-    (Column::ids("KEY", 10, 3).up_to(24), |one| {
-        one.has_record().then(|| one.id.key.to_string())
-    }),
-    (Column::ids("PAYMENT", 8, 4).up_to(20), |one| {
+    (Column::for_ids("PAYMENT", 8, 4).with_max_width(20), |one| {
         let payment = one.payment.as_ref().map(ToString::to_string);
         payment.filter(|_| one.names.order_code.is_none())
     }),
 ];
 
 impl Screen for TicketScreenState {
-    fn name(&self) -> Name {
-        NAME
+    fn name(&self) -> ScreenInfo {
+        TICKET_SCREEN_INFO
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         Some(&mut self.list)
     }
 
-    fn target(&self, _: &World) -> Option<RecordId> {
+    fn target(&self, _: &ConsoleData) -> Option<RecordId> {
         self.list.cursor().cloned()
     }
 
-    fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
+    fn on_command(
+        &mut self,
+        world: &ConsoleData,
+        command: RowCommand,
+        _: Now,
+    ) -> Option<UiRequests> {
         let opened = self.target(world).map_or_else(
-            || Open::FindBox.into(),
-            |id| Out::to(Place::Ticket(id, NAME.id)),
+            || DialogToOpen::FindBox.into(),
+            |id| UiRequests::navigate_to(Place::Ticket(id, TICKET_SCREEN_INFO.id)),
         );
         (command == RowCommand::Enter).then_some(opened)
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
+    fn view(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
         let mut lines = vec![
             Line::new(
                 Role::Heading,
@@ -242,16 +263,18 @@ impl Screen for TicketScreenState {
             Line::plain(" Type or paste an order number, an e-mail address, or the whole message."),
         ];
         // The results need the room.
-        if !self.found().is_empty() {
+        if !self.search_results().is_empty() {
             lines.clear();
         }
-        lines.extend(box_lines(self, area.width, canvas));
+        lines.extend(search_box_lines(self, area.width, canvas));
         match &self.finding {
-            Finding::Nothing => {}
-            Finding::Asked(_) => lines.push(Line::new(Role::Info, " i searching…")),
-            Finding::Failed(why) => lines.push(not_known("which payment this is", why)),
-            Finding::Found(found) if found.is_empty() => {
-                lines.push(not_known(
+            SearchProgress::Nothing => {}
+            SearchProgress::Asked(_) => lines.push(Line::new(Role::Info, " i searching…")),
+            SearchProgress::Failed(why) => {
+                lines.push(data_unavailable_line("which payment this is", why));
+            }
+            SearchProgress::Found(found) if found.is_empty() => {
+                lines.push(data_unavailable_line(
                     "which payment this is",
                     "nothing matches. Ask the customer for the order number or the text on the \
                  bank statement. An amount without a date is searched for in the last week \
@@ -269,8 +292,8 @@ impl Screen for TicketScreenState {
                         .map(|warning| Line::new(Role::Unknown, format!(" ? {}", warning.what))),
                 );
             }
-            Finding::Found(found) => {
-                let many = self.list.order().len();
+            SearchProgress::Found(found) => {
+                let many = self.list.row_order().len();
                 let matches = if many == 1 {
                     "payment matches"
                 } else {
@@ -280,53 +303,56 @@ impl Screen for TicketScreenState {
                     Line::plain(format!(
                         " {many} {matches}. Select the customer's, then press "
                     ))
-                    .and(Role::Key, "Enter")
-                    .then("."),
+                    .append_styled(Role::Key, "Enter")
+                    .append_plain("."),
                 );
                 let weaknesses: BTreeSet<&str> = found
                     .iter()
-                    .filter_map(|one| one.weakness(&self.asked))
+                    .filter_map(|one| one.weak_match_reason(&self.asked))
                     .collect();
-                lines.extend(weaknesses.into_iter().map(weak_match));
+                lines.extend(weaknesses.into_iter().map(weak_match_warning));
                 lines.extend(
-                    unused_sentence(self.terms.unused())
+                    unused_terms_message(self.terms.unused_terms())
                         .map(|sentence| Line::new(Role::Caution, format!(" ! {sentence}"))),
                 );
-                lines.extend(scopes_line(found));
+                lines.extend(several_scopes_warning(found));
             }
         }
-        let found = self.found();
+        let found = self.search_results();
         if found.is_empty() {
-            canvas.lines(area, &wrapped(&lines, usize::from(area.width), canvas));
+            canvas.draw_lines(area, &wrap_lines(&lines, usize::from(area.width), canvas));
             return;
         }
-        let rest = sentence(canvas, area, &lines);
-        let (columns, texts): (Vec<Column>, Vec<Cell>) = COLUMNS
+        let rest = draw_screen_summary(canvas, area, &lines);
+        let (columns, texts): (Vec<Column>, Vec<SearchResultCellFormatter>) = SEARCH_RESULT_COLUMNS
             .into_iter()
             .filter(|(_, text)| found.iter().any(|one| text(one).is_some()))
             .unzip();
         let cells = |id: &RecordId| {
             let candidate = found.iter().find(|candidate| candidate.id == *id)?;
-            let cells = texts.iter().map(|text| rows::or(text(candidate), "-"));
+            let cells = texts
+                .iter()
+                .map(|text| rows::span_or_placeholder(text(candidate), "-"));
             Some(
-                [rows::span(Role::Normal, "")]
+                [rows::styled_span(Role::Normal, "")]
                     .into_iter()
                     .chain(cells)
                     .collect(),
             )
         };
-        let list = (self.list.order(), self.list.position());
-        rows::draw(canvas, rest, &columns, list, cells);
+        let list = (self.list.row_order(), self.list.cursor_index());
+        rows::draw_list_rows(canvas, rest, &columns, list, cells);
     }
 }
 
-/// The warning that a weak match has in the list and on its answer.
-pub(super) fn weak_match(weakness: &str) -> Line {
-    Line::new(Role::Caution, format!(" ! {weakness}: ")).then("this may be another customer.")
+/// Builds the warning that is shown for a weak match, both in the result list and on the match's answer page.
+pub(super) fn weak_match_warning(weakness: &str) -> Line {
+    Line::new(Role::Caution, format!(" ! {weakness}: "))
+        .append_plain("this may be another customer.")
 }
 
-/// Warns if the results span several scopes, because two clients may use the same order id.
-fn scopes_line(found: &[Candidate]) -> Option<Line> {
+/// Warns if the search results span several scopes (tenants), because two clients may use the same order id.
+fn several_scopes_warning(found: &[PaymentSearchMatch]) -> Option<Line> {
     let mut scopes: Vec<&str> = found
         .iter()
         .map(|candidate| candidate.id.scope.as_str())
@@ -338,11 +364,13 @@ fn scopes_line(found: &[Candidate]) -> Option<Line> {
             Role::Caution,
             format!(" ! The results are from {} scopes: ", scopes.len()),
         )
-        .then("the same order or key in another scope belongs to another client and customer.")
+        .append_plain(
+            "the same order or key in another scope belongs to another client and customer.",
+        )
     })
 }
 
-fn box_lines(
+fn search_box_lines(
     TicketScreenState { typed, asked, .. }: &TicketScreenState,
     width: u16,
     canvas: &Canvas<'_>,
@@ -353,38 +381,38 @@ fn box_lines(
         } else {
             asked.as_str()
         };
-        let mut shown = wrap(
+        let mut shown = wrap_to_width(
             shown,
             usize::from(width.saturating_sub(12)).max(10),
             canvas.charset(),
         );
         if shown.len() > 2 {
             shown.truncate(2);
-            shown.push(canvas.look().glyphs.cut.to_owned());
+            shown.push(canvas.appearance().glyphs.cut.to_owned());
         }
-        return labelled(shown, Role::Dim);
+        return label_search_box_rows(shown, Role::Dim);
     };
-    let mut rows = wrap(
+    let mut rows = wrap_to_width(
         typed,
         usize::from(width.saturating_sub(12)).max(10),
         canvas.charset(),
     );
-    let hidden = rows.len().saturating_sub(TYPED_ROWS);
-    let mut lines = labelled(rows.split_off(hidden), Role::Field);
+    let hidden = rows.len().saturating_sub(MAX_SEARCH_BOX_ROWS);
+    let mut lines = label_search_box_rows(rows.split_off(hidden), Role::Field);
     lines.push(
         Line::plain("       ")
-            .and(Role::Key, "Enter")
-            .then(" searches    ")
-            .and(Role::Key, "Esc")
-            .then(" leaves the box"),
+            .append_styled(Role::Key, "Enter")
+            .append_plain(" searches    ")
+            .append_styled(Role::Key, "Esc")
+            .append_plain(" leaves the box"),
     );
     lines
 }
 
-fn labelled(rows: Vec<String>, role: Role) -> Vec<Line> {
+fn label_search_box_rows(rows: Vec<String>, role: Role) -> Vec<Line> {
     let label = |nth: usize| if nth == 0 { " FIND  " } else { "       " };
     rows.into_iter()
         .enumerate()
-        .map(|(nth, row)| Line::new(Role::Heading, label(nth)).and(role, row))
+        .map(|(nth, row)| Line::new(Role::Heading, label(nth)).append_styled(role, row))
         .collect()
 }

@@ -10,23 +10,23 @@ use ratatui::style::Style;
 use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::UnicodeWidthStr as _;
 
-use super::Look;
+use super::Appearance;
 use super::layout::LayoutSize;
 use super::line::Line;
 use super::theme::Role;
 use payments::text::glyphs::Charset;
-use payments::text::safe_text_in;
+use payments::text::safe_text_for_charset;
 
-/// A screen buffer and the look to draw with.
+/// A screen buffer, with the theme and glyphs that are used to draw on it.
 pub struct Canvas<'a> {
     buffer: &'a mut Buffer,
-    look: &'a Look,
+    look: &'a Appearance,
     over: Option<Role>,
 }
 
 impl<'a> Canvas<'a> {
-    /// Draws on a frame's buffer.
-    pub fn new(buffer: &'a mut Buffer, look: &'a Look) -> Self {
+    /// Creates a canvas that draws on a frame's buffer.
+    pub fn new(buffer: &'a mut Buffer, look: &'a Appearance) -> Self {
         Self {
             buffer,
             look,
@@ -39,12 +39,12 @@ impl<'a> Canvas<'a> {
     }
 
     /// Returns the size class of the whole window.
-    pub fn room(&self) -> LayoutSize {
+    pub fn layout_size(&self) -> LayoutSize {
         LayoutSize::for_area(self.area())
     }
 
-    /// The look it draws with.
-    pub fn look(&self) -> &'a Look {
+    /// Returns the theme and glyphs that the canvas draws with.
+    pub fn appearance(&self) -> &'a Appearance {
         self.look
     }
 
@@ -53,9 +53,9 @@ impl<'a> Canvas<'a> {
         self.look.charset()
     }
 
-    /// Sets or clears a role that is applied to everything drawn afterwards, such as for stale
-    /// data.
-    pub fn lay_over(&mut self, over: Option<Role>) {
+    /// Sets or clears a theme style that is laid over everything drawn afterwards, for example to show that the data is
+    /// stale.
+    pub fn set_overlay_style(&mut self, over: Option<Role>) {
         self.over = over;
     }
 
@@ -68,7 +68,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws one line at the top of `area`, truncated to fit.
-    pub fn line(&mut self, area: Rect, line: &Line) {
+    pub fn draw_line(&mut self, area: Rect, line: &Line) {
         let area = area.intersection(self.buffer.area);
         if area.is_empty() {
             return;
@@ -89,7 +89,7 @@ impl<'a> Canvas<'a> {
 
     fn draw_text(&mut self, area: Rect, text: &str, role: Role) -> u16 {
         let style = self.style(role);
-        let safe = safe_text_in(text, self.charset());
+        let safe = safe_text_for_charset(text, self.charset());
         let mut x = area.x;
         if safe.is_ascii() {
             for (letter, column) in safe.chars().zip(area.x..area.right()) {
@@ -122,10 +122,10 @@ impl<'a> Canvas<'a> {
         x
     }
 
-    /// Copies a cell of a recorded terminal, and sanitises its text.
-    pub fn recorded(&mut self, at: (u16, u16), cell: &vt100::Cell) {
-        let style = self.look.theme.recorded(cell);
-        let Some(symbol) = safe_text_in(cell.contents(), self.charset())
+    /// Copies one character cell of a terminal recording to the canvas, and sanitises its text.
+    pub fn draw_terminal_recording_cell(&mut self, at: (u16, u16), cell: &vt100::Cell) {
+        let style = self.look.theme.terminal_recording_cell_style(cell);
+        let Some(symbol) = safe_text_for_charset(cell.contents(), self.charset())
             .graphemes(true)
             .next()
             .map(str::to_owned)
@@ -141,10 +141,10 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws lines from the top of `area`, and returns how many were drawn.
-    pub fn lines(&mut self, area: Rect, lines: &[Line]) -> u16 {
+    pub fn draw_lines(&mut self, area: Rect, lines: &[Line]) -> u16 {
         let mut used = 0;
         for (y, line) in (area.y..area.bottom()).zip(lines) {
-            self.line(
+            self.draw_line(
                 Rect {
                     y,
                     height: 1,
@@ -158,11 +158,11 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws a right-aligned line.
-    pub fn line_right(&mut self, area: Rect, line: &Line) {
+    pub fn draw_right_aligned(&mut self, area: Rect, line: &Line) {
         let width = u16::try_from(line.width(self.charset()))
             .unwrap_or(u16::MAX)
             .min(area.width);
-        self.line(
+        self.draw_line(
             Rect {
                 x: area.right().saturating_sub(width),
                 width,
@@ -172,8 +172,9 @@ impl<'a> Canvas<'a> {
         );
     }
 
-    /// Applies a role's style to an area without changing its text, such as for a selected row.
-    pub fn tint(&mut self, area: Rect, role: Role) {
+    /// Applies the theme's style for `role` to an area without changing its text, for example to highlight the selected
+    /// row.
+    pub fn restyle_area(&mut self, area: Rect, role: Role) {
         let style = self.look.theme.style(role);
         if style != Style::new() {
             self.buffer
@@ -181,7 +182,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Clears an area to a role's style.
+    /// Erases an area and fills it with the theme's style for `role`.
     pub fn clear(&mut self, area: Rect, role: Role) {
         let area = area.intersection(self.buffer.area);
         let style = self.look.theme.style(role);
@@ -194,7 +195,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws a box with a title, and returns its inner area.
-    pub fn frame(&mut self, area: Rect, title: &Line, role: Role) -> Rect {
+    pub fn draw_titled_box(&mut self, area: Rect, title: &Line, role: Role) -> Rect {
         let area = area.intersection(self.buffer.area);
         if area.width < 4 || area.height < 2 {
             return area;
@@ -206,15 +207,15 @@ impl<'a> Canvas<'a> {
             .repeat(usize::from(area.width).saturating_sub(2));
         let (tl, tr, bl, br) = glyphs.corners;
         let top = Rect { height: 1, ..area };
-        self.line(top, &Line::new(role, format!("{tl}{across}{tr}")));
+        self.draw_line(top, &Line::new(role, format!("{tl}{across}{tr}")));
         let bottom = Rect {
             y: area.bottom().saturating_sub(1),
             ..top
         };
-        self.line(bottom, &Line::new(role, format!("{bl}{across}{br}")));
+        self.draw_line(bottom, &Line::new(role, format!("{bl}{across}{br}")));
         for y in area.y.saturating_add(1)..area.bottom().saturating_sub(1) {
             let side = Line::new(role, glyphs.line.1);
-            self.line(
+            self.draw_line(
                 Rect {
                     y,
                     width: 1,
@@ -223,7 +224,7 @@ impl<'a> Canvas<'a> {
                 },
                 &side,
             );
-            self.line(
+            self.draw_line(
                 Rect {
                     x: area.right().saturating_sub(1),
                     y,
@@ -235,14 +236,14 @@ impl<'a> Canvas<'a> {
         }
         if !title.0.is_empty() {
             let title = Line::new(role, format!("{} ", glyphs.line.0))
-                .join(title.clone())
-                .and(role, " ");
+                .append_line(title.clone())
+                .append_styled(role, " ");
             let room = Rect {
                 x: area.x.saturating_add(1),
                 width: area.width.saturating_sub(2),
                 ..top
             };
-            self.line(room, &title);
+            self.draw_line(room, &title);
         }
         Rect {
             x: area.x.saturating_add(2),

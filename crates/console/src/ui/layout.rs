@@ -8,12 +8,12 @@ use ratatui::layout::Rect;
 /// The size class of a window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LayoutSize {
-    /// Under 80x24: one column, each record a card.
+    /// The window is smaller than 80x24, so it has one column and draws each record as a card.
     Card,
     One,
-    /// From 120 columns: a list and a preview beside it.
+    /// The window is at least 120 columns wide, so it shows a preview pane beside the list.
     Preview,
-    /// From 140x40: two columns of panels.
+    /// The window is at least 140x40, so it shows two columns of panels.
     Two,
 }
 
@@ -28,39 +28,39 @@ impl LayoutSize {
         }
     }
 
-    /// True from two panes on.
+    /// Whether the window is large enough for a preview pane beside the list.
     pub fn has_preview(self) -> bool {
         self >= Self::Preview
     }
 }
 
-/// The fixed parts of every screen.
+/// The areas that every screen has, from the status bar at the top to the key hints at the bottom.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Page {
-    /// Line 1: the environment, the age of the data and the time.
+pub struct PageLayout {
+    /// The status bar on the first line, which shows the environment, the age of the data and the time.
     pub band: Rect,
-    /// Line 2: the tabs, or the path to the open record.
+    /// The second line, which shows the tabs or the breadcrumb of the open record.
     pub tabs: Rect,
     pub rule: Rect,
     /// The content of the screen.
     pub body: Rect,
     /// The second line from the bottom: a notice or an input line.
     pub notice: Rect,
-    /// Last line: the keys.
+    /// The last line, which shows the key hints.
     pub footer: Rect,
-    /// The size class.
+    /// The size class of the terminal window.
     pub room: LayoutSize,
 }
 
-impl Page {
-    /// Splits an area into the parts. A part that has no room is empty.
+impl PageLayout {
+    /// Splits an area into status bar, tabs, body and the other fixed parts. A part that has no room is empty.
     pub fn for_area(area: Rect) -> Self {
         let room = LayoutSize::for_area(area);
-        let (band, rest) = top(area, 1);
-        let (tabs, rest) = top(rest, u16::from(area.height >= 4));
-        let (rule, rest) = top(rest, u16::from(area.height >= 12));
-        let (rest, footer) = bottom(rest, u16::from(area.height >= 3));
-        let (body, notice) = bottom(rest, u16::from(area.height >= 6));
+        let (band, rest) = split_top(area, 1);
+        let (tabs, rest) = split_top(rest, u16::from(area.height >= 4));
+        let (rule, rest) = split_top(rest, u16::from(area.height >= 12));
+        let (rest, footer) = split_bottom(rest, u16::from(area.height >= 3));
+        let (body, notice) = split_bottom(rest, u16::from(area.height >= 6));
         Self {
             band,
             tabs,
@@ -73,8 +73,8 @@ impl Page {
     }
 }
 
-/// The first `height` rows, and the rest.
-pub fn top(area: Rect, height: u16) -> (Rect, Rect) {
+/// Splits an area into its first `height` rows and the rest.
+pub fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
     let height = height.min(area.height);
     let rest = Rect {
         y: area.y.saturating_add(height),
@@ -84,14 +84,14 @@ pub fn top(area: Rect, height: u16) -> (Rect, Rect) {
     (Rect { height, ..area }, rest)
 }
 
-/// All but the last `height` rows, and those.
-pub fn bottom(area: Rect, height: u16) -> (Rect, Rect) {
+/// Splits an area into the part above its last `height` rows, and those last rows.
+pub fn split_bottom(area: Rect, height: u16) -> (Rect, Rect) {
     let height = height.min(area.height);
-    top(area, area.height.saturating_sub(height))
+    split_top(area, area.height.saturating_sub(height))
 }
 
-/// The first `width` columns, and the rest after a gap of one.
-pub fn left(area: Rect, width: u16) -> (Rect, Rect) {
+/// Splits an area into its first `width` columns and the rest, with a gap of one column between them.
+pub fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
     let width = width.min(area.width);
     let x = area
         .x
@@ -109,13 +109,13 @@ pub fn left(area: Rect, width: u16) -> (Rect, Rect) {
 }
 
 /// Splits an area into two columns. The left one gets `share` percent.
-pub fn columns(area: Rect, share: u16) -> (Rect, Rect) {
+pub fn split_by_percent(area: Rect, share: u16) -> (Rect, Rect) {
     let width = u32::from(area.width).saturating_mul(u32::from(share)) / 100;
-    left(area, u16::try_from(width).unwrap_or(area.width))
+    split_left(area, u16::try_from(width).unwrap_or(area.width))
 }
 
-/// Removes one column on each side.
-pub fn inset(area: Rect) -> Rect {
+/// Narrows an area by one column on each side.
+pub fn inset_horizontally(area: Rect) -> Rect {
     let gap = u16::from(area.width > 2);
     Rect {
         x: area.x.saturating_add(gap),
@@ -124,8 +124,8 @@ pub fn inset(area: Rect) -> Rect {
     }
 }
 
-/// A box in the middle, at most this large and never larger than the area.
-pub fn centred(area: Rect, width: u16, height: u16) -> Rect {
+/// Returns a centred rectangle that is at most `width` by `height`, and never larger than the area.
+pub fn centred_rect(area: Rect, width: u16, height: u16) -> Rect {
     let (width, height) = (width.min(area.width), height.min(area.height));
     Rect {
         x: area.x.saturating_add(area.width.saturating_sub(width) / 2),
@@ -158,7 +158,7 @@ mod tests {
         #[test]
         fn parts_lie_inside_and_do_not_overlap(w in 0u16..200, h in 0u16..80) {
             let area = Rect::new(0, 0, w, h);
-            let page = Page::for_area(area);
+            let page = PageLayout::for_area(area);
             let parts = [page.band, page.tabs, page.rule, page.body, page.notice, page.footer];
             for (i, a) in parts.iter().enumerate() {
                 prop_assert!(a.is_empty() || area.intersection(*a) == *a);

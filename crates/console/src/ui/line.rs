@@ -6,12 +6,12 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::theme::Role;
 use payments::text::glyphs::Charset;
-use payments::text::{LONGEST_VALUE, safe_text_in, wide};
+use payments::text::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset, wide};
 
-/// A piece of text with one role.
+/// A piece of text that is drawn in one style.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// The meaning of the text.
+    /// The meaning of the text, such as a heading or a warning, from which the theme chooses its style.
     pub role: Role,
     pub text: String,
 }
@@ -21,35 +21,35 @@ pub struct Span {
 pub struct Line(pub Vec<Span>);
 
 impl Line {
-    /// A row in the ordinary role.
+    /// Creates a line of text in the normal style.
     pub fn plain(text: impl Into<String>) -> Self {
         Self::new(Role::Normal, text)
     }
 
-    /// A row in one role.
+    /// Creates a line whose whole text has the theme's style for `role`.
     pub fn new(role: Role, text: impl Into<String>) -> Self {
-        Self::default().and(role, text)
+        Self::default().append_styled(role, text)
     }
 
     pub fn empty() -> Self {
         Self::default()
     }
 
-    /// Appends text in a role.
+    /// Appends text that is drawn in the theme's style for `role`.
     #[must_use]
-    pub fn and(mut self, role: Role, text: impl Into<String>) -> Self {
+    pub fn append_styled(mut self, role: Role, text: impl Into<String>) -> Self {
         self.push(role, text);
         self
     }
 
     #[must_use]
-    pub fn then(self, text: impl Into<String>) -> Self {
-        self.and(Role::Normal, text)
+    pub fn append_plain(self, text: impl Into<String>) -> Self {
+        self.append_styled(Role::Normal, text)
     }
 
-    /// Appends text in a role.
+    /// Appends text that is drawn in the theme's style for `role`.
     pub fn push(&mut self, role: Role, text: impl Into<String>) {
-        let text = capped(text.into());
+        let text = truncate_huge_text(text.into());
         if !text.is_empty() {
             self.0.push(Span { role, text });
         }
@@ -58,7 +58,7 @@ impl Line {
     pub fn width(&self, charset: Charset) -> usize {
         self.0
             .iter()
-            .map(|s| safe_text_in(&s.text, charset).width())
+            .map(|s| safe_text_for_charset(&s.text, charset).width())
             .sum()
     }
 
@@ -67,16 +67,16 @@ impl Line {
     }
 
     /// Joins lines into plain text, for copying.
-    pub fn text(lines: &[Self]) -> String {
+    pub fn join_as_plain_text(lines: &[Self]) -> String {
         lines
             .iter()
-            .map(|line| safe_text_in(&line.plain_text(), Charset::Unicode).into_owned())
+            .map(|line| safe_text_for_charset(&line.plain_text(), Charset::Unicode).into_owned())
             .collect::<Vec<_>>()
             .join("\n")
     }
 
-    /// Breaks at spaces into rows of at most `width` columns; rows after the first start with
-    /// `indent` spaces. Roles are kept.
+    /// Wraps the line at spaces into rows of at most `width` columns, and keeps its styles. Rows after the first start
+    /// with `indent` spaces.
     pub fn wrap(&self, width: usize, indent: usize, charset: Charset) -> Vec<Self> {
         if self.width(charset) <= width {
             return vec![self.clone()];
@@ -86,7 +86,7 @@ impl Line {
         let mut row = Self::empty();
         let mut used = 0;
         for span in &self.0 {
-            let safe = safe_text_in(&span.text, charset);
+            let safe = safe_text_for_charset(&span.text, charset);
             for piece in safe.split_inclusive(' ') {
                 let wide = piece.trim_end_matches(' ').width();
                 let limit = if rows.is_empty() { width } else { room };
@@ -96,7 +96,7 @@ impl Line {
                 }
                 let limit = if rows.is_empty() { width } else { room };
                 if wide > limit {
-                    let parts = wide::wrap(piece, limit, charset);
+                    let parts = wide::wrap_to_width(piece, limit, charset);
                     let last = parts.len().saturating_sub(1);
                     for (index, part) in parts.into_iter().enumerate() {
                         used = part.width();
@@ -119,7 +119,7 @@ impl Line {
                 if i == 0 || indent == 0 {
                     row
                 } else {
-                    Self::plain(pad.clone()).join(row)
+                    Self::plain(pad.clone()).append_line(row)
                 }
             })
             .collect()
@@ -127,7 +127,7 @@ impl Line {
 
     /// Appends another line's spans to this line.
     #[must_use]
-    pub fn join(mut self, other: Self) -> Self {
+    pub fn append_line(mut self, other: Self) -> Self {
         self.0.extend(other.0);
         self
     }
@@ -135,11 +135,11 @@ impl Line {
 
 /// Truncates text that is longer than any screen, so that a huge value is not wrapped for every
 /// frame.
-fn capped(text: String) -> String {
-    if text.len() <= LONGEST_VALUE {
+fn truncate_huge_text(text: String) -> String {
+    if text.len() <= MAX_DISPLAYED_VALUE_CHARS {
         return text;
     }
-    match text.char_indices().nth(LONGEST_VALUE) {
+    match text.char_indices().nth(MAX_DISPLAYED_VALUE_CHARS) {
         None => text,
         Some((at, _)) => {
             let (head, rest) = text.split_at(at);
@@ -154,8 +154,8 @@ mod tests {
 
     #[test]
     fn wraps_across_roles_and_keeps_them() {
-        let line =
-            Line::new(Role::Critical, "!! CRITICAL ").then("12 payments may have taken money");
+        let line = Line::new(Role::Critical, "!! CRITICAL ")
+            .append_plain("12 payments may have taken money");
         let rows = line.wrap(20, 3, Charset::Unicode);
         let words: Vec<_> = rows.iter().map(Line::plain_text).collect();
         assert_eq!(

@@ -1,7 +1,7 @@
 //! Themes, which give each role a style. This is the only file that names colours.
 //!
 //! Theme files (`themes/<name>.toml`) are embedded and can inherit from each other. To add one, add
-//! its file and a line in [`FILES`]. A colour is a fixed index of the 256-colour palette, or the
+//! its file and a line in [`BUILT_IN_THEMES`]. A colour is a fixed index of the 256-colour palette, or the
 //! name of one of the terminal's own sixteen.
 
 #![expect(clippy::disallowed_types, reason = "colours are named here")]
@@ -13,7 +13,7 @@ use serde::Deserialize;
 use thiserror::Error;
 
 /// The name and text of every built-in theme.
-pub const FILES: &[(&str, &str)] = &[
+pub const BUILT_IN_THEMES: &[(&str, &str)] = &[
     ("ansi", include_str!("../../../../themes/ansi.toml")),
     ("dark", include_str!("../../../../themes/dark.toml")),
     ("light", include_str!("../../../../themes/light.toml")),
@@ -88,12 +88,12 @@ pub enum Role {
 }
 
 impl Role {
-    /// Every role, in the order of the theme files.
+    /// Every style role, in the order in which the theme files list them.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
-    /// The same meaning as a badge, where there is one.
+    /// Returns the variant of this style role that is used in a badge, or the role itself if it has none.
     #[must_use]
-    pub fn badge(self) -> Self {
+    pub fn badge_variant(self) -> Self {
         let badges = [
             (Self::Critical, Self::BadgeCritical),
             (Self::Caution, Self::BadgeCaution),
@@ -105,7 +105,7 @@ impl Role {
             .map_or(self, |(_, badge)| badge)
     }
 
-    /// Its name in a theme file.
+    /// Returns the role's name in a theme file.
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -122,7 +122,7 @@ pub enum ThemeError {
     /// The theme inherits itself through other themes.
     #[error("theme {name:?} inherits itself: {chain}")]
     InheritsItself { name: String, chain: String },
-    /// The file names a role that does not exist.
+    /// The theme file names a style role that does not exist.
     #[error("theme {name:?}: unknown role {role:?}")]
     UnknownRole { name: String, role: String },
     /// A colour or modifier that is not one of the known names.
@@ -143,7 +143,7 @@ pub enum ThemeError {
         ground: u8,
         contrast: String,
     },
-    /// After inheriting, a role has no style.
+    /// A style role has no style, neither in the theme nor in the themes that it inherits from.
     #[error(
         "theme {name:?} has no style for the role {role:?}; add one, or inherit from a built-in \
      theme"
@@ -153,31 +153,31 @@ pub enum ThemeError {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct File {
+struct ThemeFile {
     inherits: Option<String>,
-    terminal: Option<Terminal>,
+    terminal: Option<TerminalColours>,
     #[serde(default)]
-    roles: BTreeMap<String, Look>,
+    roles: BTreeMap<String, RoleStyleSpec>,
 }
 
 /// The colours of the terminals that a theme is made for.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Terminal {
+struct TerminalColours {
     text: u8,
     grounds: Vec<u8>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Look {
+struct RoleStyleSpec {
     fg: Option<String>,
     bg: Option<String>,
     #[serde(default)]
     mods: Vec<String>,
 }
 
-/// A style for every role.
+/// A colour theme, which has a style for every kind of text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Theme {
     name: String,
@@ -189,21 +189,29 @@ impl Theme {
     ///
     /// # Errors
     /// If there is no theme of that name.
-    pub fn named(name: &str) -> Result<Self, ThemeError> {
-        Self::from_files(name, FILES)
+    pub fn load_built_in(name: &str) -> Result<Self, ThemeError> {
+        Self::from_files(name, BUILT_IN_THEMES)
     }
 
-    /// A theme by name, from the embedded files and a team's own, given as names and texts.
-    pub fn with_own(name: &str, own: &[(String, String)]) -> Result<Self, ThemeError> {
+    /// Loads a theme by name from the built-in files and a team's own files. `own` holds the name and text of each of
+    /// the team's files.
+    pub fn load_with_custom_files(
+        name: &str,
+        own: &[(String, String)],
+    ) -> Result<Self, ThemeError> {
         let own = own
             .iter()
             .map(|(name, text)| (name.as_str(), text.as_str()));
-        Self::from_files(name, &own.chain(FILES.iter().copied()).collect::<Vec<_>>())
+        Self::from_files(
+            name,
+            &own.chain(BUILT_IN_THEMES.iter().copied())
+                .collect::<Vec<_>>(),
+        )
     }
 
-    /// The theme without colours; what NO_COLOR selects.
-    pub fn mono() -> Self {
-        Self::named("mono").unwrap_or_else(|_| Self {
+    /// Returns the theme without colours, which the `NO_COLOR` environment variable selects.
+    pub fn monochrome() -> Self {
+        Self::load_built_in("mono").unwrap_or_else(|_| Self {
             name: "mono".into(),
             styles: BTreeMap::new(),
         })
@@ -237,7 +245,7 @@ impl Theme {
                     known,
                 });
             };
-            let file: File = toml::from_str(text).map_err(|e| ThemeError::Unreadable {
+            let file: ThemeFile = toml::from_str(text).map_err(|e| ThemeError::Unreadable {
                 name: current.clone(),
                 why: e.to_string(),
             })?;
@@ -248,7 +256,7 @@ impl Theme {
                         role: word.clone(),
                     }
                 })?;
-                let style = style(look).map_err(|(what, word)| ThemeError::UnknownWord {
+                let style = parse_style(look).map_err(|(what, word)| ThemeError::UnknownWord {
                     name: current.clone(),
                     role: role.name().into(),
                     what,
@@ -268,12 +276,13 @@ impl Theme {
                 name: name.into(),
                 styles,
             }
-            .readable_on(&terminal.unwrap_or_default()),
+            .check_contrast(&terminal.unwrap_or_default()),
         }
     }
 
-    /// Refuses text with a contrast below 4.5 to 1. Colours that the terminal chooses cannot be judged.
-    fn readable_on(self, terminal: &Terminal) -> Result<Self, ThemeError> {
+    /// Rejects a theme whose text has a contrast ratio below 4.5 to 1. Colours that the terminal chooses cannot be
+    /// checked.
+    fn check_contrast(self, terminal: &TerminalColours) -> Result<Self, ThemeError> {
         let own = |colour: Option<Color>| {
             colour
                 .filter(|colour| *colour != Color::Reset)
@@ -293,7 +302,8 @@ impl Theme {
             .collect();
         for (role, style) in &self.styles {
             for ground in own(style.bg).map_or_else(|| around.clone(), |own| vec![own]) {
-                let both = luminance(own(style.fg).unwrap_or(terminal.text)).zip(luminance(ground));
+                let both = palette_colour_luminance(own(style.fg).unwrap_or(terminal.text))
+                    .zip(palette_colour_luminance(ground));
                 if let Some(contrast) = both
                     .map(|(a, b)| (a.max(b) + 0.05) / (a.min(b) + 0.05))
                     .filter(|contrast| *contrast < 4.5)
@@ -318,12 +328,13 @@ impl Theme {
         self.styles.get(&role).copied().unwrap_or_default()
     }
 
-    /// The style of a cell of a recorded terminal; without its colours where this theme has none.
+    /// Returns the style of a character cell of a terminal recording. A theme without colours drops the recorded
+    /// colours.
     #[expect(
         clippy::disallowed_methods,
         reason = "a recording shows the colours that were recorded"
     )]
-    pub fn recorded(&self, cell: &vt100::Cell) -> Style {
+    pub fn terminal_recording_cell_style(&self, cell: &vt100::Cell) -> Style {
         let colour = |seen: vt100::Color| match seen {
             _ if self.name == "mono" => Color::Reset,
             vt100::Color::Default => Color::Reset,
@@ -347,8 +358,9 @@ impl Theme {
     }
 }
 
-/// The relative luminance (WCAG) of a fixed colour; the first sixteen are not fixed.
-fn luminance(index: u8) -> Option<f64> {
+/// Returns the WCAG relative luminance of a palette colour, or `None` for the first sixteen, which the terminal
+/// chooses.
+fn palette_colour_luminance(index: u8) -> Option<f64> {
     let rgb = match index.checked_sub(16)? {
         grey @ 216.. => [8 + 10 * (grey - 216); 3],
         cube => [cube / 36, cube / 6 % 6, cube % 6]
@@ -365,22 +377,22 @@ fn luminance(index: u8) -> Option<f64> {
     Some(0.2126 * red + 0.7152 * green + 0.0722 * blue)
 }
 
-fn style(look: &Look) -> Result<Style, (&'static str, String)> {
+fn parse_style(look: &RoleStyleSpec) -> Result<Style, (&'static str, String)> {
     let mut style = Style::new();
     if let Some(word) = &look.fg {
-        style = style.fg(colour(word).ok_or(("colour", word.clone()))?);
+        style = style.fg(parse_colour(word).ok_or(("colour", word.clone()))?);
     }
     if let Some(word) = &look.bg {
-        style = style.bg(colour(word).ok_or(("colour", word.clone()))?);
+        style = style.bg(parse_colour(word).ok_or(("colour", word.clone()))?);
     }
     for word in &look.mods {
-        style = style.add_modifier(modifier(word).ok_or(("modifier", word.clone()))?);
+        style = style.add_modifier(parse_modifier(word).ok_or(("modifier", word.clone()))?);
     }
     Ok(style)
 }
 
 #[expect(clippy::disallowed_methods, reason = "colours are named here")]
-fn colour(word: &str) -> Option<Color> {
+fn parse_colour(word: &str) -> Option<Color> {
     Some(match word {
         "default" => Color::Reset,
         "black" => Color::Black,
@@ -397,7 +409,7 @@ fn colour(word: &str) -> Option<Color> {
     })
 }
 
-fn modifier(word: &str) -> Option<Modifier> {
+fn parse_modifier(word: &str) -> Option<Modifier> {
     Some(match word {
         "bold" => Modifier::BOLD,
         "dim" => Modifier::DIM,

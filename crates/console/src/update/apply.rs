@@ -2,64 +2,65 @@
 
 use super::look_up;
 use crate::dialog::Dialog;
-use crate::dialog::group::Group;
-use crate::dialog::menu::Menu;
-use crate::dialog::no_delete::Card;
-use crate::dialog::one::One;
-use crate::dialog::plan::{PlanDialog, Subject};
-use crate::dialog::reader::Reader;
-use crate::dialog::steps::Steps;
+use crate::dialog::group::BulkPlanDialog;
+use crate::dialog::menu::ActionMenu;
+use crate::dialog::no_delete::DeleteRefusalDialog;
+use crate::dialog::one::SingleRecordDialog;
+use crate::dialog::plan::{PlanDialog, SingleOrBulkDialog};
+use crate::dialog::reader::ReadOnlyPage;
+use crate::dialog::steps::DialogWizardState;
 use crate::drill::Drill;
-use crate::effect::{Effect, GroupTask, Run, TicketWish};
-use crate::keys::field::Field;
-use crate::list::Reading;
-use crate::model::{LineInput, Model, Typing};
-use crate::out::{Go, Open, Out};
-use crate::place::{Focus, Place, ScreenId};
+use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, SupportScreenRequest};
+use crate::keys::field::TextInputField;
+use crate::list::FreezeRowOrder;
+use crate::model::{LineInput, LineInputPurpose, Model};
+use crate::out::{DialogToOpen, Navigation, UiRequests};
+use crate::place::{Place, ScreenFocusTarget, ScreenId};
 use crate::screen::{overview, records};
-use crate::world::World;
-use crate::world::team::Seat;
+use crate::world::ConsoleData;
+use crate::world::team::ConsoleUserRole;
 use guard::action::Request;
 use guard::saved_plan::PlanId;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// Places kept in history.
-const HISTORY: usize = 50;
-/// The maximum number of characters in the find box, which is enough for a customer's message.
-const LONGEST_SEARCH_TEXT: usize = 1_000;
-const NO_DELETE: &str =
+/// The maximum number of screens and records that the navigation history keeps.
+const MAX_HISTORY_LENGTH: usize = 50;
+/// The maximum number of characters in the search box, which is enough for a customer's message.
+const MAX_SEARCH_TEXT_CHARS: usize = 1_000;
+const DELETE_REFUSED_NOTICE: &str =
     "Deleting is not possible here. Nothing was sent. Press Del again to see why.";
 
 impl Model {
-    pub fn apply(&mut self, out: Out, now: Now) -> Vec<Effect> {
-        let Out {
+    pub fn apply_ui_requests(&mut self, out: UiRequests, now: Now) -> Vec<Effect> {
+        let UiRequests {
             mut effects,
             go,
             open,
             say,
             mark,
         } = out;
-        let marked = mark.and_then(|change| records::change(&mut self.world, change, now));
+        let marked =
+            mark.and_then(|change| records::mark_or_unmark_records(&mut self.world, change, now));
         // A notice belongs to the page on which it was given.
         let earlier = self.notice.take().filter(|_| go.is_none());
         self.notice = say.or(marked).or(earlier);
         for more in [
-            go.map(|go| self.go(go, now)),
-            open.map(|open| self.open(open, now)),
+            go.map(|go| self.navigate(go, now)),
+            open.map(|open| self.open_requested_dialog(open, now)),
         ]
         .into_iter()
         .flatten()
         {
-            effects.extend(self.apply(more, now));
+            effects.extend(self.apply_ui_requests(more, now));
         }
         effects
     }
 
-    /// Does something with the plan dialog, if it is open.
-    pub(super) fn in_plan<T: Default>(
+    /// Runs a closure on the plan dialog if it is open, and otherwise returns the default value.
+    pub(super) fn update_plan_dialog<T: Default>(
         &mut self,
-        with: impl FnOnce(&mut PlanDialog, &World) -> T,
+        with: impl FnOnce(&mut PlanDialog, &ConsoleData) -> T,
     ) -> T {
         if let Some(Dialog::Plan(plan)) = &mut self.dialog {
             with(plan, &self.world)
@@ -68,19 +69,19 @@ impl Model {
         }
     }
 
-    pub(super) fn read(&mut self, page: Reader) -> Out {
+    pub(super) fn open_text_dialog(&mut self, page: ReadOnlyPage) -> UiRequests {
         self.dialog = Some(Dialog::Reader(page));
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Reads the case of the open record.
-    pub(super) fn read_case(&self) -> Option<Effect> {
+    /// Returns the effect that loads the customer support case of the open payment record.
+    pub(super) fn load_support_case_effect(&self) -> Option<Effect> {
         self.place
-            .record()
-            .map(|id| Effect::Ticket(TicketWish::Case(id.clone())))
+            .open_record_id()
+            .map(|id| Effect::Ticket(SupportScreenRequest::Case(id.clone())))
     }
 
-    pub(super) fn focus(&mut self, id: ScreenId, focus: Focus) {
+    pub(super) fn set_screen_focus(&mut self, id: ScreenId, focus: ScreenFocusTarget) {
         if let Some(screen) = self.screens.get_mut(id) {
             screen.focus(&self.world, focus);
         }
@@ -88,236 +89,279 @@ impl Model {
 
     /// Updates the visible screen from the latest poll. Other screens are updated when they are
     /// opened.
-    pub(super) fn sync(&mut self, reading: Reading) -> Option<&'static str> {
+    pub(super) fn refresh_visible_screen(
+        &mut self,
+        reading: FreezeRowOrder,
+    ) -> Option<&'static str> {
         let screen = self.screens.get_mut(self.place.screen())?;
         screen.sync(&self.world, reading);
         let is_gone = screen.cursor()?.take_gone()
-            && self.place.record().is_none()
-            && self.target().is_some();
+            && self.place.open_record_id().is_none()
+            && self.selected_record_id().is_some();
         is_gone.then_some("The selected row is no longer listed. The cursor moved to the next row.")
     }
 
-    fn go(&mut self, go: Go, now: Now) -> Out {
+    fn navigate(&mut self, go: Navigation, now: Now) -> UiRequests {
         match go {
-            Go::To(place) if place == self.place || self.screens.get(place.screen()).is_none() => {
-                Out::none()
-            }
-            Go::To(place)
-                if self.world.setup.team.seat == Seat::Support && !place.takes_search_text() =>
+            Navigation::To(place)
+                if place == self.place || self.screens.get(place.screen()).is_none() =>
             {
-                Out::none()
+                UiRequests::none()
             }
-            Go::To(place) => {
+            Navigation::To(place)
+                if self.world.setup.team.seat == ConsoleUserRole::Support
+                    && !place.takes_search_text() =>
+            {
+                UiRequests::none()
+            }
+            Navigation::To(place) => {
                 self.past.back.push(self.place.clone());
                 self.past
                     .back
-                    .drain(..self.past.back.len().saturating_sub(HISTORY));
+                    .drain(..self.past.back.len().saturating_sub(MAX_HISTORY_LENGTH));
                 self.past.forward.clear();
-                self.arrive(place)
+                self.show_screen_or_record(place)
             }
-            Go::Into(screen, focus) => {
-                let out = self.go(Go::To(Place::Screen(screen)), now);
-                self.focus(screen, focus);
+            Navigation::Into(screen, focus) => {
+                let out = self.navigate(Navigation::To(Place::Screen(screen)), now);
+                self.set_screen_focus(screen, focus);
                 out
             }
-            Go::Neighbour(step) => {
+            Navigation::Neighbour(step) => {
                 let from = self.place.screen();
                 let order = self
                     .screens
-                    .list(from)
-                    .map_or(&[][..], |list| list.list.order());
-                let here = order.iter().position(|id| Some(id) == self.place.record());
+                    .record_list(from)
+                    .map_or(&[][..], |list| list.list.row_order());
+                let here = order
+                    .iter()
+                    .position(|id| Some(id) == self.place.open_record_id());
                 let Some(next) = here
                     .and_then(|here| order.get(here.checked_add_signed(step)?))
                     .cloned()
                 else {
-                    return Out::info("There are no more records in this list.", now);
+                    return UiRequests::info_notice("There are no more records in this list.", now);
                 };
-                self.focus(from, Focus::Record(next.clone()));
-                self.arrive(Place::Record(next, from))
+                self.set_screen_focus(from, ScreenFocusTarget::Record(next.clone()));
+                self.show_screen_or_record(Place::Record(next, from))
             }
         }
     }
 
-    /// Shows a place, and leaves the history as it is.
-    pub(super) fn arrive(&mut self, place: Place) -> Out {
+    /// Shows a screen or record without changing the navigation history.
+    pub(super) fn show_screen_or_record(&mut self, place: Place) -> UiRequests {
         // A list keeps its order when the operator returns from one of its records. Other screens
         // are sorted.
-        let returns = self.place.record().is_some() && self.place.screen() == place.screen();
+        let returns =
+            self.place.open_record_id().is_some() && self.place.screen() == place.screen();
         (
             self.place,
             self.dialog,
             self.world.trouble,
             self.screens.record.from,
         ) = (place, None, None, 0);
-        let Some(id) = self.place.record().cloned() else {
-            self.sync(if returns { Reading::Yes } else { Reading::No });
-            return Out::none();
+        let Some(id) = self.place.open_record_id().cloned() else {
+            self.refresh_visible_screen(if returns {
+                FreezeRowOrder::Yes
+            } else {
+                FreezeRowOrder::No
+            });
+            return UiRequests::none();
         };
         let search = self
             .screens
-            .find_box()
-            .filter(|_| self.place.screen() == ScreenId::TICKET)
-            .map(|find| find.search_for(&id));
-        self.screens.answer.open(&id, search.unwrap_or_default());
-        let out = Out::none().and(self.read_case());
-        let out = out.and([Effect::Open(id.clone())]);
+            .ticket_screen_mut()
+            .filter(|_| self.place.screen() == ScreenId::SUPPORT_TICKET)
+            .map(|find| find.search_match_details(&id));
+        self.screens
+            .answer
+            .reset_for_record(&id, search.unwrap_or_default());
+        let out = UiRequests::none().with_effects(self.load_support_case_effect());
+        let out = out.with_effects([Effect::Open(id.clone())]);
         if matches!(self.place, Place::Ticket(..)) {
-            self.drill.iter_mut().for_each(Drill::note_verdict);
-            return out.and(self.screens.answer.ask_provider(&self.world, id));
+            self.drill
+                .iter_mut()
+                .for_each(Drill::mark_support_verdict_viewed);
+            return out.with_effects(self.screens.answer.start_provider_lookup(&self.world, id));
         }
         out
     }
 
-    fn open(&mut self, open: Open, now: Now) -> Out {
+    fn open_requested_dialog(&mut self, open: DialogToOpen, now: Now) -> UiRequests {
         match open {
-            Open::Before(id)
+            DialogToOpen::Before(id)
                 if let Some((id, number)) = self.reading.take_if(|(read, _)| *read == id) =>
             {
-                return Open::Approval(id, number).into();
+                return DialogToOpen::Approval(id, number).into();
             }
-            Open::Nothing | Open::Before(_) => (self.dialog, self.reading) = (None, None),
-            Open::Menu(id) => {
-                self.dialog = Some(Dialog::Menu(Menu {
+            DialogToOpen::Nothing | DialogToOpen::Before(_) => {
+                (self.dialog, self.reading) = (None, None);
+            }
+            DialogToOpen::Menu(id) => {
+                self.dialog = Some(Dialog::Menu(ActionMenu {
                     id: Some(id.clone()),
                     at: 0,
                 }));
                 // The menu's reasons need the full, current record.
                 return Effect::Open(id).into();
             }
-            Open::Plan(Request::LookUp, id) => {
+            DialogToOpen::Plan(Request::LookUp, id) => {
                 // The support verdict depends on every record of the order.
-                let is_open = self.place.record() == Some(&id) && self.reading.is_none();
-                let of_order = self.screens.answer.several(&self.world).filter(|_| is_open);
-                return Open::LookUp(of_order.unwrap_or_else(|| vec![id])).into();
+                let is_open = self.place.open_record_id() == Some(&id) && self.reading.is_none();
+                let of_order = self
+                    .screens
+                    .answer
+                    .loaded_record_ids_if_several(&self.world)
+                    .filter(|_| is_open);
+                return DialogToOpen::LookUp(of_order.unwrap_or_else(|| vec![id])).into();
             }
-            Open::Plan(request, ..) if let Some(why) = self.world.why_no_plan(request, now) => {
-                return Out::caution(why, now);
+            DialogToOpen::Plan(request, ..)
+                if let Some(why) = self.world.action_planning_blocked_reason(request, now) =>
+            {
+                return UiRequests::caution_notice(why, now);
             }
-            Open::Plan(request, id) => {
-                return self.start_plan(
+            DialogToOpen::Plan(request, id) => {
+                return self.open_action_plan_dialog(
                     request,
-                    Subject::One(Box::new(One::new(id.clone(), None))),
+                    SingleOrBulkDialog::One(Box::new(SingleRecordDialog::new(id.clone(), None))),
                     |run| Effect::Prepare(run, id),
                 );
             }
-            Open::LookUp(ids) => return self.look_up(ids, now),
-            Open::Report => return overview::report(&self.world, now).closing(),
-            Open::Group(ids) => return self.plan_group(ids, now),
-            Open::GroupApproval(plan) => return self.review_group(plan),
-            Open::Approval(_, number) if let Some(plan) = self.world.group_of(number) => {
-                return self.review_group(plan);
+            DialogToOpen::LookUp(ids) => return self.start_provider_look_up(ids, now),
+            DialogToOpen::Report => {
+                return overview::request_incident_report(&self.world, now).with_dialog_closed();
             }
-            Open::Approval(id, number) => {
+            DialogToOpen::Group(ids) => return self.start_bulk_resume_plan(ids, now),
+            DialogToOpen::GroupApproval(plan) => return self.review_bulk_resume_plan(plan),
+            DialogToOpen::Approval(_, number)
+                if let Some(plan) = self.world.bulk_plan_id_of_approval(number) =>
+            {
+                return self.review_bulk_resume_plan(plan);
+            }
+            DialogToOpen::Approval(id, number) => {
                 self.reading = Some((id.clone(), number));
-                let subject = Subject::One(Box::new(One::new(id.clone(), Some(number))));
-                return self.start_plan(Request::Resume, subject, |run| Effect::Prepare(run, id));
+                let subject = SingleOrBulkDialog::One(Box::new(SingleRecordDialog::new(
+                    id.clone(),
+                    Some(number),
+                )));
+                return self.open_action_plan_dialog(Request::Resume, subject, |run| {
+                    Effect::Prepare(run, id)
+                });
             }
             // Show the whole card the first time, and later one line. A press while that line is
             // shown opens the card.
-            Open::NoDelete
+            DialogToOpen::NoDelete
                 if self.delete_presses > 0
                     && self
                         .notice
-                        .take_if(|shown| shown.text == NO_DELETE)
+                        .take_if(|shown| shown.text == DELETE_REFUSED_NOTICE)
                         .is_none() =>
             {
                 self.delete_presses = self.delete_presses.saturating_add(1);
-                return Out::info(NO_DELETE, now);
+                return UiRequests::info_notice(DELETE_REFUSED_NOTICE, now);
             }
-            Open::NoDelete => self.show_no_delete(),
-            Open::FindBox => {
-                self.open_find_box();
-                return Out::to(Place::Screen(ScreenId::TICKET));
+            DialogToOpen::NoDelete => self.show_delete_refused_dialog(),
+            DialogToOpen::FindBox => {
+                self.open_search_box();
+                return UiRequests::navigate_to(Place::Screen(ScreenId::SUPPORT_TICKET));
             }
         }
-        Out::none()
+        UiRequests::none()
     }
 
-    /// Starts a look-up. An approval request stays on screen, and any other dialog closes.
-    fn look_up(&mut self, ids: Vec<RecordId>, now: Now) -> Out {
+    /// Starts a provider look-up. An approval request stays on screen, and any other dialog closes.
+    fn start_provider_look_up(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
         let back = match ids.first() {
-            _ if self.plan().is_some() => None,
-            Some(id) => Some(Open::Before(id.clone())),
-            None => Some(Open::Nothing),
+            _ if self.plan_dialog().is_some() => None,
+            Some(id) => Some(DialogToOpen::Before(id.clone())),
+            None => Some(DialogToOpen::Nothing),
         };
-        Out {
+        UiRequests {
             open: back,
-            ..look_up::start(self, ids, now)
+            ..look_up::queue_provider_look_up(self, ids, now)
         }
     }
 
-    fn plan_group(&mut self, ids: Vec<RecordId>, now: Now) -> Out {
-        if let Some(why) = self.world.why_no_plan(Request::Resume, now) {
-            return Out::caution(why, now);
+    fn start_bulk_resume_plan(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
+        if let Some(why) = self
+            .world
+            .action_planning_blocked_reason(Request::Resume, now)
+        {
+            return UiRequests::caution_notice(why, now);
         }
         if ids.is_empty() {
-            return Out::info("There are no payments to resume here.", now).closing();
+            return UiRequests::info_notice("There are no payments to resume here.", now)
+                .with_dialog_closed();
         }
-        let subject = Subject::Group(Box::new(Group::planning(ids.clone())));
-        self.start_plan(Request::Resume, subject, |run| {
-            Effect::Group(run, GroupTask::Plan(ids))
+        let subject =
+            SingleOrBulkDialog::Group(Box::new(BulkPlanDialog::for_new_plan(ids.clone())));
+        self.open_action_plan_dialog(Request::Resume, subject, |run| {
+            Effect::Group(run, BulkPaymentTask::Plan(ids))
         })
     }
 
-    fn review_group(&mut self, plan: PlanId) -> Out {
-        let subject = Subject::Group(Box::new(Group::reviewing(plan.clone())));
-        self.start_plan(Request::Resume, subject, |run| {
-            Effect::Group(run, GroupTask::Review(plan))
+    fn review_bulk_resume_plan(&mut self, plan: PlanId) -> UiRequests {
+        let subject =
+            SingleOrBulkDialog::Group(Box::new(BulkPlanDialog::for_approval_review(plan.clone())));
+        self.open_action_plan_dialog(Request::Resume, subject, |run| {
+            Effect::Group(run, BulkPaymentTask::Review(plan))
         })
     }
 
-    /// Opens the plan dialog and starts its first read. It changes no payment.
-    fn start_plan(
+    /// Opens the dialog that shows an action's plan, and starts loading its data. This changes no payment.
+    fn open_action_plan_dialog(
         &mut self,
         request: Request,
-        subject: Subject,
-        first: impl FnOnce(Run) -> Effect,
-    ) -> Out {
-        let steps = self.new_steps(request);
+        subject: SingleOrBulkDialog,
+        first: impl FnOnce(DialogRunNumber) -> Effect,
+    ) -> UiRequests {
+        let steps = self.new_plan_dialog_state(request);
         self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
         first(self.last_run).into()
     }
 
-    fn new_steps(&mut self, request: Request) -> Steps {
+    fn new_plan_dialog_state(&mut self, request: Request) -> DialogWizardState {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|shown| shown.text.starts_with("Cancelled"));
-        Steps::new(self.last_run.advance(), request, &self.last_ticket)
+        DialogWizardState::new(self.last_run.increment(), request, &self.last_ticket)
     }
 
-    pub(super) fn show_no_delete(&mut self) {
+    pub(super) fn show_delete_refused_dialog(&mut self) {
         self.delete_presses = self.delete_presses.saturating_add(1);
         let on = if let Some(Dialog::Menu(menu)) = &self.dialog {
             menu.id.clone()
         } else {
-            self.target()
+            self.selected_record_id()
         };
-        self.dialog = Some(Dialog::NoDelete(Card { on, from: 0 }));
+        self.dialog = Some(Dialog::NoDelete(DeleteRefusalDialog { on, from: 0 }));
     }
 
     /// Sets the input line and passes its text to the screen that uses it.
-    pub(super) fn set_line(&mut self, line: Option<LineInput>) {
+    pub(super) fn set_input_line(&mut self, line: Option<LineInput>) {
         if let Some(LineInput {
-            typing: Typing::Filter(_),
+            typing: LineInputPurpose::Filter(_),
             field,
         }) = &line
         {
-            self.focus(self.place.screen(), Focus::Filter(field.text().to_owned()));
+            self.set_screen_focus(
+                self.place.screen(),
+                ScreenFocusTarget::Filter(field.text().to_owned()),
+            );
         }
-        if let Some(find) = self.screens.find_box() {
+        if let Some(find) = self.screens.ticket_screen_mut() {
             find.typed = line
                 .as_ref()
-                .filter(|line| matches!(line.typing, Typing::Find))
-                .map(|line| line.field.shown());
+                .filter(|line| matches!(line.typing, LineInputPurpose::Find))
+                .map(|line| line.field.text_with_cursor());
         }
         self.line = line;
     }
 
-    pub(crate) fn open_find_box(&mut self) {
-        self.set_line(Some(LineInput {
-            typing: Typing::Find,
-            field: Field::new(LONGEST_SEARCH_TEXT),
+    pub(crate) fn open_search_box(&mut self) {
+        self.set_input_line(Some(LineInput {
+            typing: LineInputPurpose::Find,
+            field: TextInputField::new(MAX_SEARCH_TEXT_CHARS),
         }));
     }
 }

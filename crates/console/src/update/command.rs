@@ -6,15 +6,15 @@ use crate::dialog::{Dialog, no_delete, reader};
 use crate::drill;
 use crate::effect::Effect;
 use crate::model::Model;
-use crate::out::{Open, Out};
+use crate::out::{DialogToOpen, UiRequests};
 use crate::place::Place;
-use crate::world::World;
+use crate::world::ConsoleData;
 use guard::approval::ApprovalState;
-use guard::log::RefusedEvent;
+use guard::log::RefusedActionEvent;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// Every command besides the names of the screens.
+/// The usage and description of every command of the `:` prompt, except the names of the screens.
 const COMMANDS: &[(&str, &str)] = &[
     ("open SCOPE KEY", "open a record by its scope and key"),
     (
@@ -39,21 +39,21 @@ const COMMANDS: &[(&str, &str)] = &[
     ("quit", "quit the console"),
 ];
 
-/// The first word of every command.
-pub fn words(model: &Model) -> impl Iterator<Item = &'static str> {
+/// Returns the first word of every command of the `:` prompt.
+pub fn command_names(model: &Model) -> impl Iterator<Item = &'static str> {
     let others = COMMANDS
         .iter()
         .filter_map(|(command, _)| command.split(' ').next());
     model
         .screens
-        .names()
+        .tab_names()
         .into_iter()
         .map(|name| name.word)
         .chain(others)
 }
 
-/// The record that a command opens by its identity, if it is such a command.
-pub fn opened(text: &str) -> Option<RecordId> {
+/// Parses an `open SCOPE KEY` command into a record id. Returns `None` for any other command.
+pub fn parse_open_command(text: &str) -> Option<RecordId> {
     let (scope, key) = text
         .trim()
         .strip_prefix("open ")?
@@ -62,86 +62,88 @@ pub fn opened(text: &str) -> Option<RecordId> {
     Some(RecordId::new(scope, key.trim()))
 }
 
-pub(super) fn run(model: &mut Model, text: &str, now: Now) -> Out {
+pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiRequests {
     let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-    let screens = model.screens.names();
+    let screens = model.screens.tab_names();
     if let Some(name) = screens
         .iter()
         .find(|name| name.word == word || name.titles[0].eq_ignore_ascii_case(word))
     {
-        return Out::to(Place::Screen(name.id));
+        return UiRequests::navigate_to(Place::Screen(name.id));
     }
     match (word, rest.trim()) {
-        _ if let Some(id) = opened(text) => Out::to(Place::Record(id, model.place.screen())),
-        ("open", "") => Out::info(
+        _ if let Some(id) = parse_open_command(text) => {
+            UiRequests::navigate_to(Place::Record(id, model.place.screen()))
+        }
+        ("open", "") => UiRequests::info_notice(
             "Type :open SCOPE KEY. A key is unique only within its scope.",
             now,
         ),
-        ("find", "") => Out::info(
+        ("find", "") => UiRequests::info_notice(
             "Type :find followed by an order, payment, key, provider id or customer.",
             now,
         ),
         ("open" | "find", what) => Effect::Find(what.to_owned()).into(),
-        ("approve", hash) => {
-            approve(&model.world, hash).map_or_else(|why| Out::info(why, now), Out::from)
-        }
-        ("acknowledge", _) => open_acknowledgement(model, now),
-        ("help", _) => model.read(reader::help(
+        ("approve", hash) => find_approval_by_hash(&model.world, hash)
+            .map_or_else(|why| UiRequests::info_notice(why, now), UiRequests::from),
+        ("acknowledge", _) => open_acknowledge_dialog(model, now),
+        ("help", _) => model.open_text_dialog(reader::help_page(
             &model.world,
-            &model.scopes(now),
+            &model.active_key_scopes(now),
             &screens,
             COMMANDS,
         )),
         ("q" | "quit", _) => Effect::Quit.into(),
-        ("second", _) => reader::second(&model.world)
-            .map_or_else(|why| Out::info(why, now), |page| model.read(page)),
-        ("learn", _) => model.read(drill::learn::page(&model.world)),
-        ("retention", _) => Out::info(
+        ("second", _) => reader::demo_approver_page(&model.world).map_or_else(
+            |why| UiRequests::info_notice(why, now),
+            |page| model.open_text_dialog(page),
+        ),
+        ("learn", _) => model.open_text_dialog(drill::learn::drill_list_page(&model.world)),
+        ("retention", _) => UiRequests::info_notice(
             "Only your service's retention job removes old records, after the key's \
              retention period. This console never does.",
             now,
         ),
-        _ if no_delete::COMMANDS.contains(&word.to_lowercase().as_str()) => {
-            model.show_no_delete();
+        _ if no_delete::DELETE_COMMANDS.contains(&word.to_lowercase().as_str()) => {
+            model.show_delete_refused_dialog();
             let context = &model.world.setup.context;
             let (operator, environment) =
                 (context.operator.clone(), context.environment.name.clone());
             let what = format!(":{text} (deleting does not exist; nothing sent)");
-            Effect::Refused(RefusedEvent {
+            Effect::Refused(RefusedActionEvent {
                 operator,
                 environment,
                 what,
-                target: model.target(),
+                target: model.selected_record_id(),
             })
             .into()
         }
-        _ => Out::info(
+        _ => UiRequests::info_notice(
             format!("There is no command :{word}. Press ? for the list of commands."),
             now,
         ),
     }
 }
 
-/// Opens the dialog for the finding under the cursor. Sends nothing.
-fn open_acknowledgement(model: &mut Model, now: Now) -> Out {
+/// Opens the dialog for acknowledging the rule violation or settlement break under the cursor. This sends nothing yet.
+fn open_acknowledge_dialog(model: &mut Model, now: Now) -> UiRequests {
     let screen = model.screens.get(model.place.screen());
-    let screen = screen.filter(|_| model.place.record().is_none());
+    let screen = screen.filter(|_| model.place.open_record_id().is_none());
     let Some(subject) = screen.and_then(|screen| screen.finding(&model.world)) else {
         let how = "First select a finding: a row of rules P1 to P5 (press 5, then Enter) or a \
              break on tab 6.";
-        return Out::info(how, now);
+        return UiRequests::info_notice(how, now);
     };
-    if let Some(why) = acknowledge::why_not(&model.world, now) {
-        return Out::caution(why, now);
+    if let Some(why) = acknowledge::why_cannot_acknowledge(&model.world, now) {
+        return UiRequests::caution_notice(why, now);
     }
     let dialog = AcknowledgeDialog::new(subject);
     model.dialog = Some(Dialog::Acknowledge(Box::new(dialog)));
-    Out::none()
+    UiRequests::none()
 }
 
-/// Finds the request whose plan hash has this prefix. Pending requests take precedence over closed
-/// ones.
-fn approve(world: &World, start: &str) -> Result<Open, String> {
+/// Finds the approval request whose plan hash starts with `start`. Pending requests take precedence over closed ones.
+fn find_approval_by_hash(world: &ConsoleData, start: &str) -> Result<DialogToOpen, String> {
     let all = world
         .snapshot()
         .and_then(|snapshot| snapshot.approvals.value());
@@ -162,7 +164,7 @@ fn approve(world: &World, start: &str) -> Result<Open, String> {
     } else {
         &waiting[..]
     } {
-        [one] => Ok(Open::Approval(one.id.clone(), one.number)),
+        [one] => Ok(DialogToOpen::Approval(one.id.clone(), one.number)),
         _ if start.is_empty() => Err(format!(
             "{} plans are waiting for approval. See tab 8.",
             waiting.len()

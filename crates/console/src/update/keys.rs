@@ -1,44 +1,47 @@
 //! Filters and routes key presses. The input line comes first, then the dialog, the screen and the
 //! console.
 
-use super::pending_tab::PendingTab;
+use super::pending_tab::PendingTabSwitch;
 use super::{command, line, look_up};
-use crate::dialog::menu::Menu;
+use crate::dialog::menu::ActionMenu;
 use crate::dialog::{Dialog, reader};
 use crate::effect::Effect;
-use crate::keys::input::Verdict;
+use crate::keys::input::KeyPressFilterResult;
 use crate::keys::key::Chord;
-use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope, TicketCommand};
-use crate::list::Reading;
-use crate::model::{Leave, Model, Typing};
-use crate::out::{Go, Open, Out};
-use crate::place::{Focus, Place, ScreenId};
+use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope, SupportCaseCommand};
+use crate::list::FreezeRowOrder;
+use crate::model::{LineInputPurpose, Model, QuitState};
+use crate::out::{DialogToOpen, Navigation, UiRequests};
+use crate::place::{Place, ScreenFocusTarget, ScreenId};
 use crate::screen::{overview, record};
-use crate::texts::TYPED_TOO_FAST;
+use crate::texts::TYPED_TOO_FAST_NOTICE;
 use guard::action::Request;
 use payments::time::Now;
 
-pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
-    if model.starts_search(chord, now) {
-        model.open_find_box();
-        model.pending_tab = PendingTab::of(model, chord, now);
+pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests {
+    if model.key_starts_ticket_search(chord, now) {
+        model.open_search_box();
+        model.pending_tab = PendingTabSwitch::from_digit_key(model, chord, now);
     }
-    let (scopes, chord) = (model.scopes(now), model.shipped(chord));
-    let is_typing = scopes.iter().any(|scope| scope.takes_text());
-    match model.input.judge(chord, now) {
-        Verdict::TooSoonAfterFocus => {
+    let (scopes, chord) = (
+        model.active_key_scopes(now),
+        model.translate_custom_key(chord),
+    );
+    let is_typing = scopes.iter().any(|scope| scope.accepts_text_input());
+    match model.input.classify_key_press(chord, now) {
+        KeyPressFilterResult::TooSoonAfterFocus => {
             model.pending_tab = None;
-            return Out::none();
+            return UiRequests::none();
         }
-        Verdict::Burst(_) if scopes.contains(&Scope::Phrase) => {
-            line::edit(model, |phrase| phrase.set(""));
-            return Out::caution(
-                format!("{TYPED_TOO_FAST}, so the phrase was cleared. Type it again."),
+        KeyPressFilterResult::Burst(_) if scopes.contains(&Scope::Phrase) => {
+            line::edit_focused_field(model, |phrase| phrase.set_text(""));
+            return UiRequests::caution_notice(
+                format!("{TYPED_TOO_FAST_NOTICE}, so the phrase was cleared. Type it again."),
                 now,
             );
         }
-        Verdict::Burst(count) if !is_typing => {
-            let out = Out::caution(
+        KeyPressFilterResult::Burst(count) if !is_typing => {
+            let out = UiRequests::caution_notice(
                 format!(
                     "Ignored {count} keys that arrived very quickly and looked like pasted text."
                 ),
@@ -48,33 +51,38 @@ pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
             model.world.look_up.take_if(|one| one.unsent.is_some());
             return out;
         }
-        Verdict::Counts | Verdict::Burst(_) => {}
+        KeyPressFilterResult::Counts | KeyPressFilterResult::Burst(_) => {}
     }
-    let Some(asked) =
-        keymap::lookup(&scopes, chord).filter(|asked| model.world.setup.team.seat.allows(*asked))
+    let Some(asked) = keymap::command_for_key(&scopes, chord)
+        .filter(|asked| model.world.setup.team.seat.allows_command(*asked))
     else {
-        line::edit(model, |field| _ = field.key(chord));
-        return Out::none();
+        line::edit_focused_field(model, |field| _ = field.handle_key(chord));
+        return UiRequests::none();
     };
-    if asked != Command::App(AppCommand::Interrupt) && model.leave == Leave::AskedOnce {
-        model.leave = Leave::No;
+    if asked != Command::App(AppCommand::Interrupt) && model.leave == QuitState::AskedOnce {
+        model.leave = QuitState::No;
     }
     match (asked, &mut model.dialog) {
-        _ if model.line.is_some() => line::on_command(model, asked, now),
+        _ if model.line.is_some() => line::handle_input_line_command(model, asked, now),
         (_, Some(dialog)) => dialog.on_command(&model.world, asked, now),
-        (Command::Go, None) => {
-            Go::Into(ScreenId(chord.typed().unwrap_or_default()), Focus::Whole).into()
-        }
-        (Command::Ticket(asked), None) => ticket(model, asked, now),
-        (Command::Row(asked), None) => {
-            on_screen(model, asked, now).unwrap_or_else(|| rows(model, asked, now))
-        }
-        (Command::App(asked), None) => app(model, asked, now),
-        (Command::Guard(_) | Command::Replay(_) | Command::Ask(_), None) => Out::none(),
+        (Command::Go, None) => Navigation::Into(
+            ScreenId(chord.typed_char().unwrap_or_default()),
+            ScreenFocusTarget::Whole,
+        )
+        .into(),
+        (Command::Ticket(asked), None) => handle_support_ticket_command(model, asked, now),
+        (Command::Row(asked), None) => dispatch_command_to_screen(model, asked, now)
+            .unwrap_or_else(|| handle_fallback_row_command(model, asked, now)),
+        (Command::App(asked), None) => handle_app_command(model, asked, now),
+        (Command::Guard(_) | Command::Replay(_) | Command::Ask(_), None) => UiRequests::none(),
     }
 }
 
-fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
+fn dispatch_command_to_screen(
+    model: &mut Model,
+    asked: RowCommand,
+    now: Now,
+) -> Option<UiRequests> {
     let Model {
         world,
         screens,
@@ -83,10 +91,10 @@ fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
     } = model;
     match place {
         Place::Record(id, _) => screens.record.on_command(
-            record::Page {
+            record::RecordPageData {
                 world,
                 id,
-                answer: screens.answer.triage(),
+                answer: screens.answer.case_verdict(),
                 now,
             },
             asked,
@@ -98,9 +106,9 @@ fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
             match (own, asked) {
                 (None, RowCommand::Move(motion)) => screen
                     .cursor()
-                    .map(|list| list.go(motion, world.page_rows()))
-                    .map(|()| Out::none()),
-                (None, RowCommand::Enter) => Some(Out::record_or(
+                    .map(|list| list.go(motion, world.rows_per_page()))
+                    .map(|()| UiRequests::none()),
+                (None, RowCommand::Enter) => Some(UiRequests::open_record_or_explain(
                     screen.target(world),
                     *id,
                     "No single record is under the cursor.",
@@ -112,12 +120,15 @@ fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
     }
 }
 
-/// Handles the row commands that the screen did not handle.
-fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
+/// Handles a key command for list rows that the current screen did not handle.
+fn handle_fallback_row_command(model: &mut Model, asked: RowCommand, now: Now) -> UiRequests {
     let message = match asked {
-        RowCommand::Back => return look_up::stop(model).unwrap_or_else(|| back(model, now)),
-        RowCommand::LookUp if let Some(id) = model.target() => {
-            return Open::Plan(Request::LookUp, id).into();
+        RowCommand::Back => {
+            return look_up::stop_bulk_look_up(model)
+                .unwrap_or_else(|| leave_open_record(model, now));
+        }
+        RowCommand::LookUp if let Some(id) = model.selected_record_id() => {
+            return DialogToOpen::Plan(Request::LookUp, id).into();
         }
         RowCommand::LookUp => {
             "Select a payment before you press l, or press L to look up all payments."
@@ -136,28 +147,29 @@ fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
         | RowCommand::Next
         | RowCommand::Previous
         | RowCommand::Raw => {
-            return Out::none();
+            return UiRequests::none();
         }
     };
-    Out::info(message, now)
+    UiRequests::info_notice(message, now)
 }
 
-/// Esc: a record closes to where it was opened from; at the top level nothing happens.
-fn back(model: &mut Model, now: Now) -> Out {
-    let Some(id) = model.place.record() else {
-        return Out::none();
+/// Handles Esc, which closes an open record and returns to where it was opened from. At the top level it does nothing.
+fn leave_open_record(model: &mut Model, now: Now) -> UiRequests {
+    let Some(id) = model.place.open_record_id() else {
+        return UiRequests::none();
     };
     let from = model.place.screen();
-    let came_from =
-        |last: &Place| last.screen() == from && last.record().is_none_or(|other| other == id);
+    let came_from = |last: &Place| {
+        last.screen() == from && last.open_record_id().is_none_or(|other| other == id)
+    };
     if model.past.back.last().is_some_and(came_from) {
-        history(model, AppCommand::HistoryBack, now)
+        navigate_history(model, AppCommand::HistoryBack, now)
     } else {
-        model.arrive(Place::Screen(from))
+        model.show_screen_or_record(Place::Screen(from))
     }
 }
 
-fn history(model: &mut Model, asked: AppCommand, now: Now) -> Out {
+fn navigate_history(model: &mut Model, asked: AppCommand, now: Now) -> UiRequests {
     let past = &mut model.past;
     let to = if asked == AppCommand::HistoryForward {
         past.forward.pop()
@@ -165,7 +177,7 @@ fn history(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         past.back.pop()
     };
     let Some(to) = to else {
-        return Out::info("The history of screens goes no further.", now);
+        return UiRequests::info_notice("The history of screens goes no further.", now);
     };
     let left = if asked == AppCommand::HistoryBack {
         &mut past.forward
@@ -173,29 +185,35 @@ fn history(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         &mut past.back
     };
     left.push(model.place.clone());
-    model.arrive(to)
+    model.show_screen_or_record(to)
 }
 
-fn ticket(model: &mut Model, asked: TicketCommand, now: Now) -> Out {
+fn handle_support_ticket_command(
+    model: &mut Model,
+    asked: SupportCaseCommand,
+    now: Now,
+) -> UiRequests {
     match (asked, &model.place) {
-        (TicketCommand::Verdict, place) => match model.target() {
-            Some(id) => Out::to(Place::Ticket(id, place.screen())),
-            None => Out::info(
+        (SupportCaseCommand::Verdict, place) => match model.selected_record_id() {
+            Some(id) => UiRequests::navigate_to(Place::Ticket(id, place.screen())),
+            None => UiRequests::info_notice(
                 "No record is selected. Use tab 7 to search by the customer's details.",
                 now,
             ),
         },
-        (TicketCommand::Export, Place::Screen(ScreenId::OVERVIEW)) => {
-            overview::report(&model.world, now)
+        (SupportCaseCommand::Export, Place::Screen(ScreenId::OVERVIEW)) => {
+            overview::request_incident_report(&model.world, now)
         }
-        (TicketCommand::Export, Place::Screen(id)) => {
+        (SupportCaseCommand::Export, Place::Screen(id)) => {
             match model
                 .screens
                 .get(*id)
                 .and_then(|screen| screen.sheet(&model.world, now))
             {
-                Some(sheet) if !sheet.rows.is_empty() => Effect::Export(sheet.files(now)).into(),
-                Some(_) | None => Out::info("There are no rows to export here.", now),
+                Some(sheet) if !sheet.rows.is_empty() => {
+                    Effect::Export(sheet.export_files(now)).into()
+                }
+                Some(_) | None => UiRequests::info_notice("There are no rows to export here.", now),
             }
         }
         _ => model
@@ -205,32 +223,34 @@ fn ticket(model: &mut Model, asked: TicketCommand, now: Now) -> Out {
     }
 }
 
-fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
+fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiRequests {
     match asked {
-        AppCommand::Quit if model.place.record().is_some() => back(model, now),
-        AppCommand::Interrupt if model.leave != Leave::AskedOnce => {
-            model.leave = Leave::AskedOnce;
-            Out::info("Press Ctrl-c again to quit.", now)
+        AppCommand::Quit if model.place.open_record_id().is_some() => leave_open_record(model, now),
+        AppCommand::Interrupt if model.leave != QuitState::AskedOnce => {
+            model.leave = QuitState::AskedOnce;
+            UiRequests::info_notice("Press Ctrl-c again to quit.", now)
         }
         AppCommand::Quit | AppCommand::Interrupt => Effect::Quit.into(),
-        AppCommand::Help => command::run(model, "help", now),
-        AppCommand::CommandLine => line::open(model, Typing::Command(0), ""),
-        AppCommand::Filter if model.place.takes_search_text() => Open::FindBox.into(),
+        AppCommand::Help => command::run_prompt_command(model, "help", now),
+        AppCommand::CommandLine => line::open_input_line(model, LineInputPurpose::Command(0), ""),
+        AppCommand::Filter if model.place.takes_search_text() => DialogToOpen::FindBox.into(),
         AppCommand::Filter => match model
             .screens
-            .list(model.place.screen())
+            .record_list(model.place.screen())
             .map(|list| list.filter.clone())
         {
-            Some(before) => line::open(model, Typing::Filter(before.clone()), &before),
-            None => Out::info(
+            Some(before) => {
+                line::open_input_line(model, LineInputPurpose::Filter(before.clone()), &before)
+            }
+            None => UiRequests::info_notice(
                 "This screen has no filter. Tabs 2 and 3 have one, and on tab 6 the f key \
                  shows one kind of break.",
                 now,
             ),
         },
         AppCommand::Resort => {
-            model.sync(Reading::No);
-            Out::from(Effect::PollNow).and(model.read_case())
+            model.refresh_visible_screen(FreezeRowOrder::No);
+            UiRequests::from(Effect::PollNow).with_effects(model.load_support_case_effect())
         }
         AppCommand::Pause => {
             model.world.latest_poll.toggle_pause(now);
@@ -238,21 +258,23 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
                 "The display is paused and actions are off. Press p to return to live data.",
             );
             model
-                .sync(Reading::Yes)
+                .refresh_visible_screen(FreezeRowOrder::Yes)
                 .or(paused)
-                .map_or_else(Out::none, |message| Out::info(message, now))
+                .map_or_else(UiRequests::none, |message| {
+                    UiRequests::info_notice(message, now)
+                })
         }
         AppCommand::Copy
             if matches!(model.place, Place::Ticket(..))
-                && let Some(why) = model.screens.answer.why_no_reply() =>
+                && let Some(why) = model.screens.answer.why_no_customer_reply() =>
         {
-            Out::caution(why, now)
+            UiRequests::caution_notice(why, now)
         }
-        AppCommand::Copy => copied(model, now).map_or_else(
-            || Out::info("There is nothing to copy yet.", now),
+        AppCommand::Copy => text_to_copy(model, now).map_or_else(
+            || UiRequests::info_notice("There is nothing to copy yet.", now),
             |text| Effect::Copy(text).into(),
         ),
-        AppCommand::CopyLink => copy_link(model, now),
+        AppCommand::CopyLink => copy_dashboard_links(model, now),
         AppCommand::Sql => {
             let (title, queries): (_, &[&str]) =
                 match (&model.place, model.screens.get(model.place.screen())) {
@@ -265,56 +287,66 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
                         &["get_record", "get_evidence", "get_timeline"],
                     ),
                 };
-            model.read(reader::sql(&model.world, title, queries))
+            model.open_text_dialog(reader::sql_queries_page(&model.world, title, queries))
         }
         AppCommand::TimeFormat => {
-            model.world.zone = model.world.zone.other();
-            Out::none()
+            model.world.zone = model.world.zone.toggled();
+            UiRequests::none()
         }
         AppCommand::HistoryBack | AppCommand::HistoryForward | AppCommand::LastView => {
-            history(model, asked, now)
+            navigate_history(model, asked, now)
         }
         AppCommand::Redraw => Effect::Redraw.into(),
-        AppCommand::Reconnect => {
-            Out::info("Reconnecting to the database now.", now).and([Effect::PollNow])
-        }
-        AppCommand::Actions => actions(model, now),
-        AppCommand::NoDelete => Open::NoDelete.into(),
-        AppCommand::Complete => Out::none(),
+        AppCommand::Reconnect => UiRequests::info_notice("Reconnecting to the database now.", now)
+            .with_effects([Effect::PollNow]),
+        AppCommand::Actions => open_action_menu(model, now),
+        AppCommand::NoDelete => DialogToOpen::NoDelete.into(),
+        AppCommand::Complete => UiRequests::none(),
     }
 }
 
 /// Opens the action menu for the selected record, or for the marked records on a list that has
 /// marks.
-fn actions(model: &mut Model, now: Now) -> Out {
-    let is_list =
-        model.place.record().is_none() && model.screens.list(model.place.screen()).is_some();
+fn open_action_menu(model: &mut Model, now: Now) -> UiRequests {
+    let is_list = model.place.open_record_id().is_none()
+        && model.screens.record_list(model.place.screen()).is_some();
     model.reading = None;
-    match (model.world.why_not(Request::LookUp, now), model.target()) {
-        (Some(why), _) => Out::caution(why, now),
+    match (
+        model.world.action_blocked_reason(Request::LookUp, now),
+        model.selected_record_id(),
+    ) {
+        (Some(why), _) => UiRequests::caution_notice(why, now),
         (None, _) if is_list && !model.world.marks.is_empty() => {
-            model.dialog = Some(Dialog::Menu(Menu { id: None, at: 0 }));
-            Out::none()
+            model.dialog = Some(Dialog::Menu(ActionMenu { id: None, at: 0 }));
+            UiRequests::none()
         }
-        (None, Some(id)) => Open::Menu(id).into(),
-        (None, None) => Out::info("Select a record first. Tabs 2 and 3 list the records.", now),
+        (None, Some(id)) => DialogToOpen::Menu(id).into(),
+        (None, None) => {
+            UiRequests::info_notice("Select a record first. Tabs 2 and 3 list the records.", now)
+        }
     }
 }
 
-fn copy_link(model: &Model, now: Now) -> Out {
-    let of_record = |id| crate::dashboard::of_record(&model.world, &id);
+fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
+    let of_record = |id| crate::dashboard::record_dashboard_links(&model.world, &id);
     let links = match &model.place {
         Place::Ticket(..) => model.screens.answer.dashboard_links(),
-        Place::Record(..) | Place::Screen(_) => model.target().map(of_record).unwrap_or_default(),
+        Place::Record(..) | Place::Screen(_) => model
+            .selected_record_id()
+            .map(of_record)
+            .unwrap_or_default(),
     };
     let none = "There is no link to copy. A charge gets one when it is looked up, if its adapter has \
         a `dashboard` address.";
-    crate::dashboard::copied(&links)
-        .map_or_else(|| Out::info(none, now), |text| Effect::Copy(text).into())
+    crate::dashboard::links_clipboard_text(&links).map_or_else(
+        || UiRequests::info_notice(none, now),
+        |text| Effect::Copy(text).into(),
+    )
 }
 
-/// Returns the text that `y` copies: that of the page or row, or else the Overview's summary.
-fn copied(
+/// Returns the text that the `y` key copies: that of the open page or the selected row, or else the summary of the
+/// Overview screen.
+fn text_to_copy(
     Model {
         world,
         screens,
@@ -327,12 +359,12 @@ fn copied(
         format!(
             "{}\n{}",
             world.setup.context.environment,
-            overview::sentence(world, now)
+            overview::summary_clipboard_text(world, now)
         )
     };
     match place {
-        Place::Record(id, _) => Some(record::copied(world, id)),
-        Place::Ticket(..) => screens.answer.copied(world),
+        Place::Record(id, _) => Some(record::record_clipboard_text(world, id)),
+        Place::Ticket(..) => screens.answer.clipboard_text(world),
         Place::Screen(id) => screens
             .get(*id)?
             .copied(world)

@@ -2,48 +2,54 @@
 
 use super::command;
 use crate::dialog::Dialog;
-use crate::keys::field::Field;
+use crate::keys::field::TextInputField;
 use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope};
-use crate::model::{LineInput, Model, Typing};
-use crate::out::{Open, Out};
-use crate::place::Focus;
-use crate::texts::NO_PASTING;
+use crate::model::{LineInput, LineInputPurpose, Model};
+use crate::out::{DialogToOpen, UiRequests};
+use crate::place::ScreenFocusTarget;
+use crate::texts::PASTE_DISABLED_NOTICE;
 use payments::time::Now;
 
 /// The maximum length of a filter or a command.
-const LIMIT: usize = 200;
+const MAX_INPUT_LENGTH: usize = 200;
 
-pub(super) fn open(model: &mut Model, typing: Typing, text: &str) -> Out {
-    let mut field = Field::new(LIMIT);
-    field.set(text);
+pub(super) fn open_input_line(
+    model: &mut Model,
+    typing: LineInputPurpose,
+    text: &str,
+) -> UiRequests {
+    let mut field = TextInputField::new(MAX_INPUT_LENGTH);
+    field.set_text(text);
     model.line = Some(LineInput { typing, field });
-    Out::none()
+    UiRequests::none()
 }
 
 /// Edits the field that has the focus, if there is one.
-pub(super) fn edit(model: &mut Model, change: impl FnOnce(&mut Field)) {
+pub(super) fn edit_focused_field(model: &mut Model, change: impl FnOnce(&mut TextInputField)) {
     if let Some(mut line) = model.line.take() {
         change(&mut line.field);
-        model.set_line(Some(line));
-    } else if let Some(field) = model.dialog.as_mut().and_then(Dialog::field) {
+        model.set_input_line(Some(line));
+    } else if let Some(field) = model.dialog.as_mut().and_then(Dialog::focused_field) {
         change(field);
     }
 }
 
-pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
-    let opens_box = model.is_browsing() && model.place.takes_search_text();
+pub(super) fn handle_paste(model: &mut Model, text: &str, now: Now) -> UiRequests {
+    let opens_box = model.has_no_dialog_or_prompt() && model.place.takes_search_text();
     let effects = if opens_box {
-        model.apply(Open::FindBox.into(), now)
+        model.apply_ui_requests(DialogToOpen::FindBox.into(), now)
     } else {
         Vec::new()
     };
-    match model.scopes(now).first() {
+    match model.active_key_scopes(now).first() {
         Some(Scope::Phrase) => {
-            return Out::caution(NO_PASTING, now);
+            return UiRequests::caution_notice(PASTE_DISABLED_NOTICE, now);
         }
-        Some(scope) if scope.takes_text() => edit(model, |field| field.paste(text)),
+        Some(scope) if scope.accepts_text_input() => {
+            edit_focused_field(model, |field| field.paste(text));
+        }
         _ => {
-            return Out::caution(
+            return UiRequests::caution_notice(
                 format!(
                     "Ignored pasted text of {} characters.",
                     text.chars().count()
@@ -52,14 +58,14 @@ pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
             );
         }
     }
-    Out::none().and(effects)
+    UiRequests::none().with_effects(effects)
 }
 
-/// Returns the completions of the line. Tab selects the first.
-pub fn completions(model: &Model, line: &LineInput) -> Vec<String> {
+/// Returns the possible completions of the input line. The Tab key selects the first.
+pub fn input_line_completions(model: &Model, line: &LineInput) -> Vec<String> {
     let mut all: Vec<String> = match line.typing {
-        Typing::Command(_) => command::words(model).map(str::to_owned).collect(),
-        Typing::Filter(_) => model
+        LineInputPurpose::Command(_) => command::command_names(model).map(str::to_owned).collect(),
+        LineInputPurpose::Filter(_) => model
             .world
             .setup
             .team
@@ -67,44 +73,47 @@ pub fn completions(model: &Model, line: &LineInput) -> Vec<String> {
             .keys()
             .map(|name| format!("@{name}"))
             .collect(),
-        Typing::Find => Vec::new(),
+        LineInputPurpose::Find => Vec::new(),
     };
     all.retain(|word| word.starts_with(line.field.text()));
     all
 }
 
-pub(super) fn on_command(model: &mut Model, asked: Command, now: Now) -> Out {
+pub(super) fn handle_input_line_command(model: &mut Model, asked: Command, now: Now) -> UiRequests {
     let Some(line) = model.line.clone() else {
-        return Out::none();
+        return UiRequests::none();
     };
     if matches!(asked, Command::Row(RowCommand::Enter | RowCommand::Back)) {
-        model.set_line(None);
+        model.set_input_line(None);
     }
     let text = line.field.text().trim();
     match (asked, &line.typing) {
         (Command::Row(RowCommand::Enter), _) if text.is_empty() => {}
-        (Command::Row(RowCommand::Enter), Typing::Command(_)) => {
+        (Command::Row(RowCommand::Enter), LineInputPurpose::Command(_)) => {
             model.commands.push(text.to_owned());
-            return command::run(model, text, now);
+            return command::run_prompt_command(model, text, now);
         }
-        (Command::Row(RowCommand::Enter), Typing::Find) => {
+        (Command::Row(RowCommand::Enter), LineInputPurpose::Find) => {
             return model
                 .screens
-                .find_box()
-                .map(|find| find.ask(text, model.world.db_now(now)))
+                .ticket_screen_mut()
+                .map(|find| find.start_search(text, model.world.database_time_for_ages(now)))
                 .unwrap_or_default();
         }
-        (Command::Row(RowCommand::Back), Typing::Filter(before)) => {
-            model.focus(model.place.screen(), Focus::Filter(before.clone()));
+        (Command::Row(RowCommand::Back), LineInputPurpose::Filter(before)) => {
+            model.set_screen_focus(
+                model.place.screen(),
+                ScreenFocusTarget::Filter(before.clone()),
+            );
         }
         (Command::App(AppCommand::Complete), _)
-            if let Some(word) = completions(model, &line).first() =>
+            if let Some(word) = input_line_completions(model, &line).first() =>
         {
-            edit(model, |field| field.set(&format!("{word} ")));
+            edit_focused_field(model, |field| field.set_text(&format!("{word} ")));
         }
         (
             Command::App(way @ (AppCommand::HistoryBack | AppCommand::HistoryForward)),
-            Typing::Command(back),
+            LineInputPurpose::Command(back),
         ) => {
             let count = model.commands.len();
             let back = if way == AppCommand::HistoryBack {
@@ -117,9 +126,9 @@ pub(super) fn on_command(model: &mut Model, asked: Command, now: Now) -> Out {
                 .get(count - back)
                 .cloned()
                 .unwrap_or_default();
-            return open(model, Typing::Command(back), &earlier);
+            return open_input_line(model, LineInputPurpose::Command(back), &earlier);
         }
         _ => {}
     }
-    Out::none()
+    UiRequests::none()
 }

@@ -1,11 +1,11 @@
 //! Starts the operator's look-ups and takes their results. They update the pages and open no dialog.
 
-use crate::effect::{Effect, GroupTask, Run};
+use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use crate::model::Model;
-use crate::msg::{GroupMsg, LookUpReport};
-use crate::out::Out;
-use crate::texts::LOOKED_UP;
-use crate::world::look_up::{MOST_AT_ONCE, RunningLookUp};
+use crate::msg::{BulkTaskResponse, PaymentLookUpResult};
+use crate::out::UiRequests;
+use crate::texts::LOOK_UP_DONE_NOTICE_PREFIX;
+use crate::world::look_up::{MAX_PAYMENTS_PER_LOOK_UP, RunningProviderLookUp};
 use guard::action::Request;
 use guard::payment_state::PaymentState;
 use payments::evidence::LookupOutcome;
@@ -13,32 +13,39 @@ use payments::ids::RecordId;
 use payments::record::RecordStatus;
 use payments::time::Now;
 
-pub fn start(model: &mut Model, ids: Vec<RecordId>, now: Now) -> Out {
-    if let Some(why) = model.world.why_no_plan(Request::LookUp, now) {
-        return Out::caution(why, now);
+pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -> UiRequests {
+    if let Some(why) = model
+        .world
+        .action_planning_blocked_reason(Request::LookUp, now)
+    {
+        return UiRequests::caution_notice(why, now);
     }
     if ids.is_empty() {
-        return Out::info("There are no payments to look up here.", now);
+        return UiRequests::info_notice("There are no payments to look up here.", now);
     }
     model.notice = None;
-    model.world.look_up = Some(RunningLookUp::new(model.last_run.advance(), ids, now));
-    Out::none()
+    model.world.look_up = Some(RunningProviderLookUp::new(
+        model.last_run.increment(),
+        ids,
+        now,
+    ));
+    UiRequests::none()
 }
 
-/// Sends the look-up once it is due.
-pub fn send(model: &mut Model, now: Now) -> Option<Effect> {
+/// Sends the queued provider look-up once its start delay has passed.
+pub fn send_look_up_if_due(model: &mut Model, now: Now) -> Option<Effect> {
     let look_up = model.world.look_up.as_mut()?;
     let ids = look_up.unsent.take_if(|_| look_up.starts_at <= now.0)?;
-    Some(Effect::Group(look_up.run, GroupTask::LookUp(ids)))
+    Some(Effect::Group(look_up.run, BulkPaymentTask::LookUp(ids)))
 }
 
-/// Stops a look-up of several payments after its current batch.
-pub fn stop(model: &Model) -> Option<Out> {
+/// Stops a provider look-up of several payments after its current batch.
+pub fn stop_bulk_look_up(model: &Model) -> Option<UiRequests> {
     let look_up = model.world.look_up.as_ref()?;
-    (look_up.progress.all > 1).then(|| Effect::Group(look_up.run, GroupTask::Stop).into())
+    (look_up.progress.all > 1).then(|| Effect::Group(look_up.run, BulkPaymentTask::Stop).into())
 }
 
-pub fn is_run(model: &Model, run: Run) -> bool {
+pub fn is_current_look_up(model: &Model, run: DialogRunNumber) -> bool {
     model
         .world
         .look_up
@@ -46,50 +53,65 @@ pub fn is_run(model: &Model, run: Run) -> bool {
         .is_some_and(|one| one.run == run)
 }
 
-/// Takes a message of the running look-up. Its records are already part of the world.
-pub fn on_answer(model: &mut Model, msg: GroupMsg, now: Now) -> Out {
+/// Handles a message from the running provider look-up. The payment records in the message have already been cached.
+pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -> UiRequests {
     let failure = match (msg, &mut model.world.look_up) {
-        (GroupMsg::LookedUp(progress, reports), Some(look_up)) => {
+        (BulkTaskResponse::LookedUp(progress, reports), Some(look_up)) => {
             look_up.progress = progress;
-            look_up.responses.extend(reports.into_iter().map(response));
-            return Out::none();
+            look_up
+                .responses
+                .extend(reports.into_iter().map(summarise_provider_response));
+            return UiRequests::none();
         }
-        (GroupMsg::Failed(why), _) => Some(why),
+        (BulkTaskResponse::Failed(why), _) => Some(why),
         _ => None,
     };
     let Some(look_up) = model.world.look_up.take() else {
-        return Out::none();
+        return UiRequests::none();
     };
-    let reread = model.in_plan(|plan, _| plan.reread_request());
-    result(&look_up, failure, now)
-        .and([Effect::PollNow])
-        .and(reread)
+    let reread = model.update_plan_dialog(|plan, _| plan.reread_approval_request());
+    look_up_finished_notice(&look_up, failure, now)
+        .with_effects([Effect::PollNow])
+        .with_effects(reread)
 }
 
-fn response(report: LookUpReport) -> Result<String, String> {
+fn summarise_provider_response(report: PaymentLookUpResult) -> Result<String, String> {
     let (facts, evidence) = report.result?;
     let word = evidence.outcome.as_str();
     match &evidence.outcome {
         LookupOutcome::Unreachable { why, .. } => Err(format!("{word}: {why}")),
         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
             let is_open = facts.detail.record.status != RecordStatus::Done;
-            let state = PaymentState::of(&facts).filter(|_| is_open);
+            let state = PaymentState::from_newest_look_up(&facts).filter(|_| is_open);
             Ok(state.map_or(word, PaymentState::label).to_owned())
         }
     }
 }
 
-fn result(look_up: &RunningLookUp, failure: Option<String>, now: Now) -> Out {
+fn look_up_finished_notice(
+    look_up: &RunningProviderLookUp,
+    failure: Option<String>,
+    now: Now,
+) -> UiRequests {
     let all = look_up.progress.all + look_up.left_out;
     let answered = look_up.responses.iter().flatten().count();
     let mut problems = look_up.responses.iter().filter_map(|one| one.clone().err());
     let problem = problems.next().or(failure).or_else(|| {
-        (look_up.left_out > 0).then(|| format!("One look-up takes {MOST_AT_ONCE}. Press L again."))
+        (look_up.left_out > 0)
+            .then(|| format!("One look-up takes {MAX_PAYMENTS_PER_LOOK_UP}. Press L again."))
     });
     match (look_up.responses.as_slice(), problem) {
-        ([Ok(response)], None) if all == 1 => Out::info(format!("{LOOKED_UP}: {response}."), now),
-        (_, Some(why)) if all == 1 => Out::caution(why, now),
-        (_, None) => Out::info(format!("{LOOKED_UP} {answered} of {all}."), now),
-        (_, Some(why)) => Out::caution(format!("{LOOKED_UP} {answered} of {all}. {why}"), now),
+        ([Ok(response)], None) if all == 1 => {
+            UiRequests::info_notice(format!("{LOOK_UP_DONE_NOTICE_PREFIX}: {response}."), now)
+        }
+        (_, Some(why)) if all == 1 => UiRequests::caution_notice(why, now),
+        (_, None) => UiRequests::info_notice(
+            format!("{LOOK_UP_DONE_NOTICE_PREFIX} {answered} of {all}."),
+            now,
+        ),
+        (_, Some(why)) => UiRequests::caution_notice(
+            format!("{LOOK_UP_DONE_NOTICE_PREFIX} {answered} of {all}. {why}"),
+            now,
+        ),
     }
 }

@@ -5,30 +5,31 @@
 
 use crate::keys::key::Chord;
 use crate::model::Model;
-use crate::out::{Go, Out};
-use crate::place::{Focus, ScreenId};
-use crate::world::team::Seat;
+use crate::out::{Navigation, UiRequests};
+use crate::place::{ScreenFocusTarget, ScreenId};
+use crate::world::team::ConsoleUserRole;
 use payments::time::{Instant, Now, Seconds};
 
-/// The time in which a second key makes the digit the start of a search.
-const PAUSE: Seconds = Seconds(1);
+/// How long a typed digit waits before it switches tabs. A second key within this time makes the digit the start of a
+/// search.
+const TAB_SWITCH_DELAY: Seconds = Seconds(1);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PendingTab {
+pub struct PendingTabSwitch {
     id: ScreenId,
     pub opens_at: Instant,
 }
 
-impl PendingTab {
-    /// Returns the other tab that the first key of a search may stand for.
-    pub(crate) fn of(model: &Model, chord: Chord, now: Now) -> Option<Self> {
-        let id = ScreenId(chord.typed()?);
-        let is_reachable = model.world.setup.team.seat == Seat::OnCall
-            && id != ScreenId::TICKET
+impl PendingTabSwitch {
+    /// Returns a pending switch to another tab, if the first key of a search is that tab's digit.
+    pub(crate) fn from_digit_key(model: &Model, chord: Chord, now: Now) -> Option<Self> {
+        let id = ScreenId(chord.typed_char()?);
+        let is_reachable = model.world.setup.team.seat == ConsoleUserRole::OnCall
+            && id != ScreenId::SUPPORT_TICKET
             && model.screens.get(id).is_some();
         is_reachable.then(|| Self {
             id,
-            opens_at: PAUSE.after(now.0),
+            opens_at: TAB_SWITCH_DELAY.after(now.0),
         })
     }
 
@@ -37,11 +38,11 @@ impl PendingTab {
     }
 }
 
-/// Closes the search box and opens the pending tab, if there is one.
-pub(crate) fn open(model: &mut Model) -> Out {
-    let Some(PendingTab { id, .. }) = model.pending_tab.take() else {
-        return Out::none();
+/// Closes the search box and switches to the tab whose digit was typed, if such a switch is pending.
+pub(crate) fn apply_pending_tab_switch(model: &mut Model) -> UiRequests {
+    let Some(PendingTabSwitch { id, .. }) = model.pending_tab.take() else {
+        return UiRequests::none();
     };
-    model.set_line(None);
-    Go::Into(id, Focus::Whole).into()
+    model.set_input_line(None);
+    Navigation::Into(id, ScreenFocusTarget::Whole).into()
 }

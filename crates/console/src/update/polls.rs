@@ -2,44 +2,47 @@
 
 use crate::dialog::Dialog;
 use crate::effect::Effect;
-use crate::list::Reading;
+use crate::list::FreezeRowOrder;
 use crate::model::Model;
-use crate::msg::Polled;
+use crate::msg::SnapshotPollResult;
 use crate::notice::Notice;
-use crate::out::Out;
+use crate::out::UiRequests;
 use crate::ui::Role;
-use crate::world::latest_poll::{Freshness, PollAccepted};
+use crate::world::latest_poll::{DataFreshness, PollDisposition};
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
-use payments::live::SetAside;
+use payments::live::NoRiskPaymentCounts;
 use payments::time::{Now, Seconds, age};
 
-/// The intervals at which the open record and its order's case are reread.
-const RECORD_LASTS: Seconds = Seconds(5);
-const CASE_LASTS: Seconds = Seconds(15);
+/// The intervals at which the open payment record and the support case of its order are reread.
+const RECORD_REFRESH_INTERVAL: Seconds = Seconds(5);
+const SUPPORT_CASE_REFRESH_INTERVAL: Seconds = Seconds(15);
 
-pub fn take(
+pub fn apply_poll_result(
     model: &mut Model,
-    Polled {
+    SnapshotPollResult {
         generation,
         result,
         next_try,
-    }: Polled,
+    }: SnapshotPollResult,
     now: Now,
-) -> Out {
+) -> UiRequests {
     let world = &mut model.world;
     let snapshot = match result {
         Ok(snapshot) => snapshot,
         Err(error) => {
-            world.latest_poll.fail(generation, error, next_try, now);
-            model.in_plan(|plan, world| plan.expire(world, now));
-            return Out::none();
+            world
+                .latest_poll
+                .record_failure(generation, error, next_try, now);
+            model.update_plan_dialog(|plan, world| plan.refuse_if_expired(world, now));
+            return UiRequests::none();
         }
     };
-    let before = world.snapshot().map_or(0, without_risk);
+    let before = world.snapshot().map_or(0, count_risk_free_payments);
     if let Some(history) = world.histories.get_mut(&Signal::Unknown) {
-        history.discount(without_risk(&snapshot).saturating_sub(before));
+        history
+            .subtract_from_all_samples(count_risk_free_payments(&snapshot).saturating_sub(before));
     }
     for pulse in [Signal::Stuck, Signal::Unknown]
         .into_iter()
@@ -49,78 +52,82 @@ pub fn take(
             .histories
             .entry(pulse.signal)
             .or_default()
-            .push(snapshot.db_now, pulse.count.least());
+            .push(snapshot.db_now, pulse.count.lower_bound());
     }
-    let is_back = matches!(world.freshness(now), Freshness::Lost(_));
+    let is_back = matches!(world.data_freshness(now), DataFreshness::Lost(_));
     // The dialog of a plan for many payments follows its approval itself.
-    let has_group = matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.group().is_some());
-    let answered = world
-        .snapshot()
-        .filter(|_| !has_group)
-        .and_then(|before| approvals::news(before, &snapshot, &world.setup.context));
+    let has_group =
+        matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.bulk_plan_dialog().is_some());
+    let answered = world.snapshot().filter(|_| !has_group).and_then(|before| {
+        approvals::approval_change_notice(before, &snapshot, &world.setup.context)
+    });
     let retry_requests = snapshot.resumes.clone();
-    if world.latest_poll.take(generation, snapshot, now) != PollAccepted::Shown {
-        return Out::none();
+    if world.latest_poll.record_success(generation, snapshot, now) != PollDisposition::Shown {
+        return UiRequests::none();
     }
     world
         .retry_requests
-        .listed(&retry_requests, &world.setup.context.operator);
+        .update_from_poll(&retry_requests, &world.setup.context.operator);
     if let Some(drill) = &mut model.drill {
         drill.on_poll(world, now);
     }
-    if model.dialog.is_none() && model.place.record().is_none() {
-        model.world.forget_ended(now);
+    if model.dialog.is_none() && model.place.open_record_id().is_none() {
+        model.world.evict_unlisted_records(now);
     }
     let message = model
-        .sync(Reading::Yes)
+        .refresh_visible_screen(FreezeRowOrder::Yes)
         .or(is_back.then_some("The database is reachable again, and the data is current."));
     let message = answered
         .map(|news| Notice::caution(news, now))
         .or(message.map(|message| Notice::info(message, now)));
     let (plan, news) = (
-        model.in_plan(|plan, world| plan.on_poll(world, now)),
-        retry_news(model, now),
+        model.update_plan_dialog(|plan, world| plan.on_poll(world, now)),
+        report_retry_progress(model, now),
     );
-    let is_old = model
-        .screens
-        .answer
-        .read_at()
-        .is_some_and(|at| age(at, model.world.db_now(now)) > CASE_LASTS);
-    let mut behind = behind(model, now);
+    let is_old = model.screens.answer.case_read_time().is_some_and(|at| {
+        age(at, model.world.database_time_for_ages(now)) > SUPPORT_CASE_REFRESH_INTERVAL
+    });
+    let mut behind = stale_visible_records(model, now);
     behind.retain(|id| {
         !news
             .effects
             .iter()
             .any(|effect| matches!(effect, Effect::Open(read) if read == id))
     });
-    let out = Out {
+    let out = UiRequests {
         say: news.say.or(plan.say).or(message),
         ..plan
     }
-    .and(news.effects);
-    out.and(model.read_case().filter(|_| is_old))
-        .and(behind.into_iter().map(Effect::Open))
+    .with_effects(news.effects);
+    out.with_effects(model.load_support_case_effect().filter(|_| is_old))
+        .with_effects(behind.into_iter().map(Effect::Open))
 }
 
-/// Returns the number of late open payments that put no money at risk.
-fn without_risk(snapshot: &Snapshot) -> u64 {
-    let counts = snapshot.set_aside.iter().flat_map(SetAside::counts);
+/// Returns the number of overdue open payments that put no money at risk.
+fn count_risk_free_payments(snapshot: &Snapshot) -> u64 {
+    let counts = snapshot
+        .set_aside
+        .iter()
+        .flat_map(NoRiskPaymentCounts::nonzero_counts);
     counts.map(|(count, _)| count).sum()
 }
 
-/// Returns the record whose retry request the result page tracks.
-fn followed(model: &Model) -> Option<&RecordId> {
-    model.plan()?.one()?.followed()
+/// Returns the id of the payment record whose retry request is tracked by the dialog that shows an action's result.
+fn record_with_watched_retry(model: &Model) -> Option<&RecordId> {
+    model
+        .plan_dialog()?
+        .single_record_dialog()?
+        .record_with_tracked_retry()
 }
 
 /// Returns the visible records that changed or were read too long ago.
-fn behind(model: &Model, now: Now) -> Vec<RecordId> {
+fn stale_visible_records(model: &Model, now: Now) -> Vec<RecordId> {
     let world = &model.world;
     let mut on_view: Vec<RecordId> = model
         .place
-        .record()
+        .open_record_id()
         .into_iter()
-        .chain(followed(model))
+        .chain(record_with_watched_retry(model))
         .cloned()
         .collect();
     on_view.dedup();
@@ -130,31 +137,34 @@ fn behind(model: &Model, now: Now) -> Vec<RecordId> {
         };
         let changed = world
             .latest_poll
-            .record(id)
+            .find_listed_record(id)
             .is_some_and(|record| record.version != kept.detail.record.version);
         // A record with an open retry request is reread on every poll.
         let requested_retry = world
             .retry_requests
-            .get(id)
+            .newest_for_record(id)
             .is_some_and(|seen| seen.request.state.is_open());
         // A decision ends as soon as the rows agree with it, and the record then leaves the lists that would show the change.
-        let was_open = kept.requested_retry().is_some();
-        changed || requested_retry || was_open || age(kept.at, world.db_now(now)) > RECORD_LASTS
+        let was_open = kept.open_resume_request().is_some();
+        changed
+            || requested_retry
+            || was_open
+            || age(kept.at, world.database_time_for_ages(now)) > RECORD_REFRESH_INTERVAL
     });
     on_view
 }
 
-/// Reports the progress of the retry requests that this operator waits for, and rereads their
-/// records when they end.
-pub fn retry_news(model: &mut Model, now: Now) -> Out {
-    let (mut out, mut message) = (Out::none(), Vec::new());
+/// Reports the progress of the retry requests that this operator waits for, and rereads the payment record of each
+/// request that has ended.
+pub fn report_retry_progress(model: &mut Model, now: Now) -> UiRequests {
+    let (mut out, mut message) = (UiRequests::none(), Vec::new());
     for (request, words) in model
         .world
         .retry_requests
-        .take_news(&model.world.setup.context.operator, now)
+        .take_unreported_changes(&model.world.setup.context.operator, now)
     {
         // No notice is needed if the result page already shows it.
-        message.extend(words.filter(|_| followed(model) != Some(&request.id)));
+        message.extend(words.filter(|_| record_with_watched_retry(model) != Some(&request.id)));
         let read_since = model
             .world
             .records

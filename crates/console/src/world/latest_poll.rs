@@ -5,30 +5,30 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use monitor::situation::Situation;
+use monitor::situation::AssessedSnapshot;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::record::Record;
-use payments::time::{Instant, Now, Seconds, age, clock, format_duration};
+use payments::time::{Instant, Now, Seconds, age, format_duration, format_time_of_day};
 
-/// Errors kept for the banner.
-const ERRORS_SHOWN: usize = 4;
-/// Polls in a row that must fail before the database counts as lost.
-const LOST_AFTER: u32 = 2;
-/// Numbers older than this are "as of".
-const STALE_AFTER: Seconds = Seconds(15);
+/// The maximum number of poll errors that are kept for the banner.
+const MAX_POLL_ERRORS_KEPT: usize = 4;
+/// The number of consecutive polls that must fail before the database counts as unreachable.
+const FAILED_POLLS_UNTIL_UNREACHABLE: u32 = 2;
+/// The age after which data counts as stale, and its numbers are labelled "as of" their time.
+const STALE_DATA_AGE: Seconds = Seconds(15);
 
 /// The age of the data on the screen, and whether it is still usable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Freshness {
-    /// No poll has come back yet.
+pub enum DataFreshness {
+    /// No poll of the database has returned yet.
     Waiting,
-    /// At most two polls old.
+    /// The data is at most two polling intervals old.
     Fresh(Seconds),
-    /// Older, but not stale.
+    /// The data is more than two polling intervals old, but not stale yet.
     Ageing(Seconds),
-    /// Too old to act on.
+    /// The data is too old to act on.
     Stale(Seconds),
     /// The database is unreachable. The age is that of the last snapshot, if there was one.
     Lost(Option<Seconds>),
@@ -36,9 +36,9 @@ pub enum Freshness {
     Paused(Seconds),
 }
 
-impl Freshness {
-    /// True when numbers must say "as of" and trend words must go.
-    pub fn is_old(self) -> bool {
+impl DataFreshness {
+    /// Whether the data is outdated, so that numbers must be labelled "as of" their time and trends must not be shown.
+    pub fn is_outdated(self) -> bool {
         matches!(self, Self::Stale(_) | Self::Lost(_) | Self::Paused(_))
     }
 }
@@ -46,14 +46,14 @@ impl Freshness {
 /// A snapshot and the time at which it arrived.
 #[derive(Debug, Clone)]
 pub struct ReceivedSnapshot {
-    pub situation: Situation,
-    /// When it came, by the console's clock.
+    pub situation: AssessedSnapshot,
+    /// The time at which the snapshot arrived, by the console's clock.
     pub at: Now,
 }
 
 /// A poll that failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failed {
+pub struct FailedPoll {
     pub at: Now,
     pub why: StoreError,
 }
@@ -67,75 +67,80 @@ pub struct LatestPoll {
     lost_since: Option<Now>,
     generation: u64,
     /// The last failed polls, newest last.
-    pub errors: VecDeque<Failed>,
+    pub errors: VecDeque<FailedPoll>,
     /// When the next poll is due, as reported by the poller.
     pub next_try: Option<Instant>,
 }
 
 impl LatestPoll {
     /// Returns the snapshot that is on the screen.
-    pub fn shown(&self) -> Option<&ReceivedSnapshot> {
+    pub fn displayed_snapshot(&self) -> Option<&ReceivedSnapshot> {
         self.shown.as_ref()
     }
 
-    /// The snapshot on screen.
+    /// Returns the database snapshot that is on the screen.
     pub fn snapshot(&self) -> Option<&Snapshot> {
         self.shown.as_ref().map(|seen| seen.situation.snapshot())
     }
 
-    /// Polls that failed in a row.
-    pub fn failures(&self) -> u32 {
+    /// Returns the number of consecutive polls that have failed.
+    pub fn consecutive_failures(&self) -> u32 {
         self.failures
     }
 
     /// When polls began to fail.
-    pub fn lost_since(&self) -> Option<Now> {
+    pub fn failing_since(&self) -> Option<Now> {
         self.lost_since
     }
 
     /// Accepts a successful poll, unless a newer one has already arrived.
-    pub fn take(&mut self, generation: u64, snapshot: Arc<Snapshot>, now: Now) -> PollAccepted {
+    pub fn record_success(
+        &mut self,
+        generation: u64,
+        snapshot: Arc<Snapshot>,
+        now: Now,
+    ) -> PollDisposition {
         if generation < self.generation {
-            return PollAccepted::Outdated;
+            return PollDisposition::Outdated;
         }
         self.generation = generation;
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
         let situation = match &self.shown {
-            Some(last) => last.situation.followed_by(snapshot),
-            None => Situation::new(snapshot),
+            Some(last) => last.situation.advance_to_snapshot(snapshot),
+            None => AssessedSnapshot::new(snapshot),
         };
         let seen = ReceivedSnapshot { situation, at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
-            PollAccepted::Held
+            PollDisposition::Held
         } else {
             self.shown = Some(seen);
-            PollAccepted::Shown
+            PollDisposition::Shown
         }
     }
 
-    /// Takes a failed poll.
-    pub fn fail(
+    /// Records a failed poll.
+    pub fn record_failure(
         &mut self,
         generation: u64,
         why: StoreError,
         next_try: Option<Instant>,
         now: Now,
-    ) -> PollAccepted {
+    ) -> PollDisposition {
         if generation < self.generation {
-            return PollAccepted::Outdated;
+            return PollDisposition::Outdated;
         }
         self.generation = generation;
         self.failures = self.failures.saturating_add(1);
         self.lost_since.get_or_insert(now);
         self.next_try = next_try;
-        self.errors.push_back(Failed { at: now, why });
-        while self.errors.len() > ERRORS_SHOWN {
+        self.errors.push_back(FailedPoll { at: now, why });
+        while self.errors.len() > MAX_POLL_ERRORS_KEPT {
             self.errors.pop_front();
         }
-        PollAccepted::Shown
+        PollDisposition::Shown
     }
 
     /// Pauses the display, or returns to the newest snapshot.
@@ -155,7 +160,7 @@ impl LatestPoll {
     }
 
     /// Returns how old the data on the screen is.
-    pub fn freshness(&self, poll_every: Seconds, now: Now) -> Freshness {
+    pub fn freshness(&self, poll_every: Seconds, now: Now) -> DataFreshness {
         // A standby's data can be old even if the poll is recent.
         let old = self.shown.as_ref().map(|seen| {
             Seconds(
@@ -164,48 +169,52 @@ impl LatestPoll {
                     .saturating_add(seen.situation.snapshot().behind.0),
             )
         });
-        if self.failures >= LOST_AFTER {
-            return Freshness::Lost(old);
+        if self.failures >= FAILED_POLLS_UNTIL_UNREACHABLE {
+            return DataFreshness::Lost(old);
         }
-        let stale = STALE_AFTER.max(Seconds(poll_every.0.saturating_mul(3)));
+        let stale = STALE_DATA_AGE.max(Seconds(poll_every.0.saturating_mul(3)));
         match old {
-            None => Freshness::Waiting,
-            Some(old) if self.paused.is_some() => Freshness::Paused(old),
-            Some(old) if old > stale => Freshness::Stale(old),
-            Some(old) if old.0 > poll_every.0.saturating_mul(2) => Freshness::Ageing(old),
-            Some(old) => Freshness::Fresh(old),
+            None => DataFreshness::Waiting,
+            Some(old) if self.paused.is_some() => DataFreshness::Paused(old),
+            Some(old) if old > stale => DataFreshness::Stale(old),
+            Some(old) if old.0 > poll_every.0.saturating_mul(2) => DataFreshness::Ageing(old),
+            Some(old) => DataFreshness::Fresh(old),
         }
     }
 
     /// Estimates the database's current time: its time at the last poll plus the time elapsed
     /// since.
-    pub fn db_now(&self, now: Now) -> Instant {
+    pub fn estimated_database_time(&self, now: Now) -> Instant {
         match &self.shown {
             Some(seen) => age(seen.at.0, now.0).after(seen.situation.snapshot().db_now),
             None => now.0,
         }
     }
 
-    /// The moment the numbers on screen were true: `14:03:27Z`.
-    pub fn as_of(&self) -> String {
-        self.snapshot()
-            .map_or_else(|| "never".to_owned(), |s| clock(s.behind.before(s.db_now)))
+    /// Formats the time at which the numbers on screen were current, such as `14:03:27Z`.
+    pub fn as_of_time_label(&self) -> String {
+        self.snapshot().map_or_else(
+            || "never".to_owned(),
+            |s| format_time_of_day(s.behind.before(s.db_now)),
+        )
     }
 
-    /// A record of the lists, by id.
-    pub fn record(&self, id: &RecordId) -> Option<&Record> {
-        self.shown.as_ref()?.situation.record(id)
+    /// Finds a payment record by id in the lists of the displayed database snapshot.
+    pub fn find_listed_record(&self, id: &RecordId) -> Option<&Record> {
+        self.shown.as_ref()?.situation.find_record(id)
     }
 
-    /// Returns the reason why actions are not possible on this data, if there is one.
-    pub fn why_no_action(&self, poll_every: Seconds, now: Now) -> Option<String> {
+    /// Returns the reason why actions are disabled, such as stale data or a paused display, if there is one.
+    pub fn actions_disabled_reason(&self, poll_every: Seconds, now: Now) -> Option<String> {
         match self.freshness(poll_every, now) {
-            Freshness::Fresh(_) | Freshness::Ageing(_) => None,
-            Freshness::Waiting => Some("Actions are off until the first poll has returned.".into()),
-            Freshness::Paused(_) => {
+            DataFreshness::Fresh(_) | DataFreshness::Ageing(_) => None,
+            DataFreshness::Waiting => {
+                Some("Actions are off until the first poll has returned.".into())
+            }
+            DataFreshness::Paused(_) => {
                 Some("Actions are off while the display is paused. Press p to continue.".into())
             }
-            Freshness::Stale(old)
+            DataFreshness::Stale(old)
                 if self.snapshot().is_some_and(|seen| seen.behind > poll_every) =>
             {
                 Some(format!(
@@ -213,12 +222,12 @@ impl LatestPoll {
                     format_duration(old)
                 ))
             }
-            Freshness::Stale(old) => Some(format!(
+            DataFreshness::Stale(old) => Some(format!(
                 "Actions are off: the data is {} old. The next successful poll turns them \
                  back on.",
                 format_duration(old)
             )),
-            Freshness::Lost(_) => {
+            DataFreshness::Lost(_) => {
                 Some("Actions are off: the database does not respond. Nothing is queued.".into())
             }
         }
@@ -227,11 +236,11 @@ impl LatestPoll {
 
 /// Says what was done with the result of a poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PollAccepted {
-    /// The poll is on screen.
+pub enum PollDisposition {
+    /// The poll's result is now displayed.
     Shown,
-    /// The poll waits until the pause ends.
+    /// The poll's result is held back until the operator unpauses the display.
     Held,
-    /// A newer one was there already.
+    /// The poll was ignored, because a newer one had already arrived.
     Outdated,
 }

@@ -1,48 +1,49 @@
 //! The content of drills as plain data, which the caller provides.
 
-/// The task of a drill.
+/// What the learner has to do in a practice drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Job {
-    /// Look up and finish records.
+pub enum DrillGoal {
+    /// The learner has to look the payments up at the provider and resume them.
     Finish,
     /// Diagnose the incident. No action of this console resolves it.
     Understand,
 }
 
-/// A rule that detects the mistake, and when it does.
+/// A monitoring rule that detects a practice drill's incident or the usual mistake in handling it, and when the rule
+/// does so.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Caught {
-    /// The rule's id: `I5`.
+pub struct IncidentDetectionRule {
+    /// The id of the monitoring rule, such as `I5`.
     pub rule: String,
     pub when: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Lesson {
+pub struct PracticeDrillGuide {
     pub name: String,
     pub sentence: String,
-    pub job: Job,
+    pub job: DrillGoal,
     pub must_see: Vec<String>,
     pub should_do: Vec<String>,
     pub must_not: Vec<String>,
-    /// The rules that would detect the incident, or the most common mistake in handling it.
-    pub caught_by: Vec<Caught>,
+    /// The monitoring rules that would detect the incident, or the most common mistake in handling it.
+    pub caught_by: Vec<IncidentDetectionRule>,
 }
 
-/// A drill on the list.
+/// The name and description of a practice drill in the list of available drills.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Offer {
+pub struct DrillListEntry {
     pub name: String,
-    /// A one-sentence description.
+    /// A one-sentence description of the practice drill.
     pub sentence: String,
 }
 
-/// The available drills and the one that is running.
+/// The available practice drills and the one that is running.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Practice {
-    pub drills: Vec<Offer>,
+pub struct PracticeDrillCatalogue {
+    pub drills: Vec<DrillListEntry>,
     /// The name by which this program is run in a shell.
     pub program: String,
-    /// The drill that this console was started for.
-    pub lesson: Option<Lesson>,
+    /// The practice drill that this console was started for.
+    pub lesson: Option<PracticeDrillGuide>,
 }

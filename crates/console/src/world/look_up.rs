@@ -2,37 +2,43 @@
 
 use chrono::TimeDelta;
 
-use crate::effect::Run;
+use crate::effect::DialogRunNumber;
 use guard::saved_plan::Progress;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 
-/// The maximum number of payments in one look-up. The console has to keep each record to show its result.
-pub const MOST_AT_ONCE: usize = 400;
+/// The maximum number of payments in one provider look-up. The console has to cache each payment record to show its
+/// result.
+pub const MAX_PAYMENTS_PER_LOOK_UP: usize = 400;
 
-/// A look-up starts this long after its key, so that the first letter of a pasted text starts none.
-const DELAY: TimeDelta = TimeDelta::milliseconds(100);
+/// The delay between the key press and the start of a provider look-up, so that the first letter of pasted text does
+/// not start one.
+const LOOK_UP_START_DELAY: TimeDelta = TimeDelta::milliseconds(100);
 
 #[derive(Debug)]
-pub struct RunningLookUp {
-    pub run: Run,
-    /// The payments, until the request is sent.
+pub struct RunningProviderLookUp {
+    pub run: DialogRunNumber,
+    /// The payments to look up, or `None` once the request has been sent.
     pub unsent: Option<Vec<RecordId>>,
     pub starts_at: Instant,
-    /// The number of payments beyond [`MOST_AT_ONCE`].
+    /// The number of payments that were left out of the provider look-up because they exceed
+    /// [`MAX_PAYMENTS_PER_LOOK_UP`].
     pub left_out: usize,
     pub progress: Progress,
     /// For each payment so far, the provider's response in a few words, or the reason why there is none.
     pub responses: Vec<Result<String, String>>,
 }
 
-impl RunningLookUp {
-    pub fn new(run: Run, mut ids: Vec<RecordId>, now: Now) -> Self {
-        let left_out = ids.len().saturating_sub(MOST_AT_ONCE);
-        ids.truncate(MOST_AT_ONCE);
+impl RunningProviderLookUp {
+    pub fn new(run: DialogRunNumber, mut ids: Vec<RecordId>, now: Now) -> Self {
+        let left_out = ids.len().saturating_sub(MAX_PAYMENTS_PER_LOOK_UP);
+        ids.truncate(MAX_PAYMENTS_PER_LOOK_UP);
         Self {
             run,
-            starts_at: now.0.checked_add_signed(DELAY).unwrap_or(now.0),
+            starts_at: now
+                .0
+                .checked_add_signed(LOOK_UP_START_DELAY)
+                .unwrap_or(now.0),
             left_out,
             progress: Progress::start(ids.len()),
             unsent: Some(ids),
@@ -40,8 +46,8 @@ impl RunningLookUp {
         }
     }
 
-    /// Returns the line that is shown while it runs.
-    pub fn status(&self) -> String {
+    /// Returns the status line that is shown while the provider look-up runs.
+    pub fn status_line(&self) -> String {
         if self.progress.all == 1 {
             return "Asking the provider. This changes no payment.".to_owned();
         }

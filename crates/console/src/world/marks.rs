@@ -9,83 +9,83 @@ use payments::ids::{RecordId, Target};
 use payments::money::{Money, Totals};
 use payments::record::Record;
 
-/// The maximum number of marks, which is about as many as a person can review.
-pub const MOST_MARKS: usize = 25;
+/// The maximum number of records that can be marked for a bulk action, which is about as many as a person can review.
+pub const MAX_MARKED_RECORDS: usize = 25;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mark {
-    /// The record at the version that was marked.
+pub struct MarkedRecord {
+    /// The payment record, at the version that it had when the operator marked it.
     pub target: Target,
-    /// Its amount, when it was marked.
+    /// The record's amount at the time when it was marked.
     pub money: Option<Money>,
 }
 
-/// The state of a mark compared with the snapshot on screen.
+/// Whether a record that the operator marked for a bulk action has changed since, according to the displayed snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MarkState {
-    /// The record is as it was marked.
+pub enum MarkedRecordState {
+    /// The record has not changed since the operator marked it.
     Same,
-    /// The record has another version.
+    /// The record has changed since the operator marked it.
     Changed,
-    /// The record is on neither list any more.
+    /// The record is no longer in the list of stuck records or in the list of unknown payments.
     Gone,
-    /// A list could not be read.
+    /// The state of the marked record is not known, because a list of payments could not be read.
     NotKnown,
 }
 
-/// The result of toggling a mark.
+/// The result of marking or unmarking a record for a bulk action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Toggled {
+pub enum MarkToggleResult {
     Marked,
-    /// The mark was removed.
+    /// The record is no longer marked for a bulk action.
     Unmarked,
-    /// The mark was removed, and the record had changed since it was set.
+    /// The record is no longer marked for a bulk action, and it had changed since it was marked.
     UnmarkedChanged,
-    /// The limit of marks is reached.
+    /// The record was not marked, because the maximum number of records is already marked.
     Full,
 }
 
-/// All marks, in the order they were made.
+/// The records that the operator has marked for a bulk action, in the order in which they were marked.
 #[derive(Debug, Default)]
-pub struct Marks(Vec<Mark>);
+pub struct MarkedRecords(Vec<MarkedRecord>);
 
-impl Marks {
-    /// Marks a record at its current version, or unmarks it.
-    pub fn toggle(&mut self, record: &Record) -> Toggled {
+impl MarkedRecords {
+    /// Marks a record for a bulk action at its current version, or unmarks it.
+    pub fn toggle(&mut self, record: &Record) -> MarkToggleResult {
         if let Some(mark) = self.get(&record.id) {
             let changed = mark.target.version != record.version;
             self.remove(&record.id);
             return if changed {
-                Toggled::UnmarkedChanged
+                MarkToggleResult::UnmarkedChanged
             } else {
-                Toggled::Unmarked
+                MarkToggleResult::Unmarked
             };
         }
-        if self.0.len() >= MOST_MARKS {
-            return Toggled::Full;
+        if self.0.len() >= MAX_MARKED_RECORDS {
+            return MarkToggleResult::Full;
         }
-        self.0.push(Mark {
-            target: record.target(),
+        self.0.push(MarkedRecord {
+            target: record.id_and_version(),
             money: record.money.clone(),
         });
-        Toggled::Marked
+        MarkToggleResult::Marked
     }
 
-    pub fn get(&self, id: &RecordId) -> Option<&Mark> {
+    pub fn get(&self, id: &RecordId) -> Option<&MarkedRecord> {
         self.0.iter().find(|mark| mark.target.id == *id)
     }
 
-    /// Removes one mark.
+    /// Unmarks one record.
     pub fn remove(&mut self, id: &RecordId) {
         self.0.retain(|mark| mark.target.id != *id);
     }
 
-    /// Removes all marks and returns their number.
+    /// Unmarks all records and returns their number.
     pub fn clear(&mut self) -> usize {
         std::mem::take(&mut self.0).len()
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &Mark> {
+    pub fn iter(&self) -> impl Iterator<Item = &MarkedRecord> {
         self.0.iter()
     }
 
@@ -102,8 +102,8 @@ impl Marks {
         self.iter().map(|mark| mark.target.id.clone()).collect()
     }
 
-    /// Formats the count and the total, such as `3, EUR 151.90 + JPY 1,200`.
-    pub fn summary(&self) -> String {
+    /// Formats the number of marked records and their total amount, such as `3, EUR 151.90 + JPY 1,200`.
+    pub fn count_and_total_label(&self) -> String {
         let totals: Totals = self.iter().filter_map(|mark| mark.money.clone()).collect();
         let unpriced = self.iter().filter(|mark| mark.money.is_none()).count();
         let mut parts = vec![self.len().to_string()];
@@ -112,18 +112,21 @@ impl Marks {
         parts.join(", ")
     }
 
-    /// Describes the marks whose records changed.
-    pub fn changes(&self, latest_poll: &LatestPoll) -> Vec<String> {
+    /// Describes how many of the marked records have changed, are no longer listed or could not be checked.
+    pub fn describe_changed_records(&self, latest_poll: &LatestPoll) -> Vec<String> {
         let count = |state| {
             self.iter()
-                .filter(|mark| mark.standing(latest_poll) == state)
+                .filter(|mark| mark.state_in_latest_poll(latest_poll) == state)
                 .count()
         };
         let message = [
-            (count(MarkState::Changed), "changed since marked (~)"),
-            (count(MarkState::Gone), "no longer listed"),
             (
-                count(MarkState::NotKnown),
+                count(MarkedRecordState::Changed),
+                "changed since marked (~)",
+            ),
+            (count(MarkedRecordState::Gone), "no longer listed"),
+            (
+                count(MarkedRecordState::NotKnown),
                 "NOT KNOWN: a list could not be read",
             ),
         ];
@@ -135,20 +138,20 @@ impl Marks {
     }
 }
 
-impl Mark {
-    /// Compares the marked version with the latest poll.
-    pub fn standing(&self, latest_poll: &LatestPoll) -> MarkState {
-        match latest_poll.record(&self.target.id) {
-            Some(record) if record.version == self.target.version => MarkState::Same,
-            Some(_) => MarkState::Changed,
+impl MarkedRecord {
+    /// Compares the version at which the record was marked with its version in the latest poll.
+    pub fn state_in_latest_poll(&self, latest_poll: &LatestPoll) -> MarkedRecordState {
+        match latest_poll.find_listed_record(&self.target.id) {
+            Some(record) if record.version == self.target.version => MarkedRecordState::Same,
+            Some(_) => MarkedRecordState::Changed,
             None => {
                 let read = latest_poll
                     .snapshot()
                     .is_some_and(|s| s.stuck.value().is_some() && s.unknown.value().is_some());
                 if read {
-                    MarkState::Gone
+                    MarkedRecordState::Gone
                 } else {
-                    MarkState::NotKnown
+                    MarkedRecordState::NotKnown
                 }
             }
         }

@@ -1,27 +1,27 @@
 //! What the console knows about each open payment: its state, its name, and whether it needs a person.
 
-use super::World;
+use super::ConsoleData;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::Signal;
-use monitor::survey::{Split, Surveyed};
+use monitor::survey::{PaymentLookupSummary, PaymentStateBreakdown};
 use payments::ids::{OrderId, RecordId};
-use payments::names::PaymentNames;
+use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
 
-/// The payments of one line of the Overview.
+/// Identifies the payments that one line of the Overview screen counts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Selection {
+pub enum OverviewPaymentGroup {
     /// The stuck payments with this cause.
     Cause(String),
     State(PaymentState),
-    /// The stuck payments that have no state yet.
+    /// The stuck payments whose state at the provider is not known yet.
     Unasked,
-    /// The payments that put no money at risk and have no state yet.
+    /// The open payments that put no money at risk, and whose state at the provider is not known yet.
     SetAside,
 }
 
-impl Selection {
+impl OverviewPaymentGroup {
     pub fn label(&self) -> &str {
         match self {
             Self::Cause(why) => why,
@@ -32,53 +32,60 @@ impl Selection {
     }
 }
 
-impl World {
+impl ConsoleData {
     /// Whether a table of idempotency records is mapped. Without one, scopes, keys and leases mean nothing.
-    pub fn has_records(&self) -> bool {
+    pub fn has_idempotency_table(&self) -> bool {
         self.snapshot()
             .is_none_or(|snapshot| !snapshot.signals_off.contains_key(&Signal::Stuck))
     }
 
     /// Returns the listed open payments that put no money at risk.
-    pub fn set_aside(&self) -> Vec<&Record> {
-        let shown = self.latest_poll.shown();
-        shown.map_or_else(Vec::new, |shown| shown.situation.set_aside())
+    pub fn risk_free_open_payments(&self) -> Vec<&Record> {
+        let shown = self.latest_poll.displayed_snapshot();
+        shown.map_or_else(Vec::new, |shown| {
+            shown.situation.listed_payments_not_at_risk()
+        })
     }
 
-    /// Returns the state of a payment and its next step. They come from its newest look-up, in the
-    /// background or by the operator, and until there is one from live reconciliation.
-    pub fn surveyed(&self, record: &Record) -> Option<Surveyed> {
+    /// Returns a payment's state at the provider and its next recovery step. They come from its newest provider
+    /// look-up, in the background or by the operator, and until there is one from live reconciliation.
+    pub fn payment_state_and_recovery_step(&self, record: &Record) -> Option<PaymentLookupSummary> {
         let background = self
             .snapshot()
-            .and_then(|snapshot| snapshot.survey.as_ref()?.of(record).cloned());
+            .and_then(|snapshot| snapshot.survey.as_ref()?.result_for_record(record).cloned());
         let read = self
             .records
             .get(&record.id)
             .filter(|facts| facts.detail.record.version == record.version);
-        let own = read.and_then(|facts| Surveyed::of(facts, &self.setup.context));
+        let own = read
+            .and_then(|facts| PaymentLookupSummary::from_newest_lookup(facts, &self.setup.context));
         let newest = background.into_iter().chain(own).max_by_key(|one| one.at);
         newest.or_else(|| {
             let finding = self
                 .latest_poll
-                .shown()?
+                .displayed_snapshot()?
                 .situation
-                .only_finding(&record.id)?;
-            Surveyed::of_finding(record, finding)
+                .sole_reconciliation_finding(&record.id)?;
+            PaymentLookupSummary::from_reconciliation_finding(record, finding)
         })
     }
 
-    pub fn state_of(&self, record: &Record) -> Option<PaymentState> {
-        self.surveyed(record).map(|one| one.state)
+    pub fn payment_state_at_provider(&self, record: &Record) -> Option<PaymentState> {
+        self.payment_state_and_recovery_step(record)
+            .map(|one| one.state)
     }
 
-    /// Splits the open payments by their state.
-    pub fn split(&self) -> Split {
-        let mut split = Split::default();
-        for record in self.waiting() {
-            split.add(record, self.surveyed(record).as_ref());
+    /// Groups the open payments by their state at the provider.
+    pub fn group_payments_by_state(&self) -> PaymentStateBreakdown {
+        let mut split = PaymentStateBreakdown::default();
+        for record in self.unresolved_records() {
+            split.add(
+                record,
+                self.payment_state_and_recovery_step(record).as_ref(),
+            );
         }
-        for record in self.set_aside() {
-            if let Some(surveyed) = self.surveyed(record) {
+        for record in self.risk_free_open_payments() {
+            if let Some(surveyed) = self.payment_state_and_recovery_step(record) {
                 split.add(record, Some(&surveyed));
                 split.without_risk += 1;
             }
@@ -86,44 +93,55 @@ impl World {
         split
     }
 
-    pub fn selected(&self, selection: &Selection) -> Vec<&Record> {
+    pub fn records_in_overview_group(&self, selection: &OverviewPaymentGroup) -> Vec<&Record> {
         let (candidates, wanted) = match selection {
-            Selection::Cause(why) => {
-                let group = self.causes().iter().find(|group| group.why == *why);
+            OverviewPaymentGroup::Cause(why) => {
+                let group = self
+                    .payments_grouped_by_cause()
+                    .iter()
+                    .find(|group| group.why == *why);
                 let ids = group.into_iter().flat_map(|group| &group.records);
-                return ids.filter_map(|id| self.latest_poll.record(id)).collect();
+                return ids
+                    .filter_map(|id| self.latest_poll.find_listed_record(id))
+                    .collect();
             }
-            Selection::State(state) => ([self.waiting(), self.set_aside()].concat(), Some(*state)),
-            Selection::Unasked => (self.waiting(), None),
-            Selection::SetAside => (self.set_aside(), None),
+            OverviewPaymentGroup::State(state) => (
+                [self.unresolved_records(), self.risk_free_open_payments()].concat(),
+                Some(*state),
+            ),
+            OverviewPaymentGroup::Unasked => (self.unresolved_records(), None),
+            OverviewPaymentGroup::SetAside => (self.risk_free_open_payments(), None),
         };
         let candidates = candidates.into_iter();
         candidates
-            .filter(|record| self.state_of(record) == wanted)
+            .filter(|record| self.payment_state_at_provider(record) == wanted)
             .collect()
     }
 
-    /// Returns the payments for one plan: all stuck ones, and the declined ones that can be marked as failed.
-    pub fn to_resume(&self) -> Vec<RecordId> {
-        let mut declined = self.set_aside();
-        declined.retain(|record| self.is_finishable(record));
-        let all = self.waiting().into_iter().chain(declined);
+    /// Returns the payments for one bulk resume plan: all stuck ones, and the declined ones that can be marked as
+    /// failed.
+    pub fn ids_for_bulk_resume(&self) -> Vec<RecordId> {
+        let mut declined = self.risk_free_open_payments();
+        declined.retain(|record| self.is_bulk_resumable(record));
+        let all = self.unresolved_records().into_iter().chain(declined);
         all.map(|record| record.id.clone()).collect()
     }
 
-    pub fn is_finishable(&self, record: &Record) -> bool {
-        self.surveyed(record).is_some_and(|one| one.is_finishable)
+    pub fn is_bulk_resumable(&self, record: &Record) -> bool {
+        self.payment_state_and_recovery_step(record)
+            .is_some_and(|one| one.is_finishable)
     }
 
-    /// Whether the provider has answered about a payment, no plan for many can resume it, and nobody
-    /// has taken it up yet.
-    pub fn needs_person(&self, record: &Record) -> bool {
-        let Some(surveyed) = self.surveyed(record) else {
+    /// Whether a payment needs manual attention: the provider has responded about it, no bulk plan can resume it, and
+    /// nobody is handling it yet.
+    pub fn needs_manual_attention(&self, record: &Record) -> bool {
+        let Some(surveyed) = self.payment_state_and_recovery_step(record) else {
             return false;
         };
         // Proving that there is no charge takes a second look-up, which only a person can store.
-        let can_only_wait = surveyed.must_wait() && surveyed.state != PaymentState::NoCharge;
-        !surveyed.is_finishable && !can_only_wait && !self.is_taken_up(&record.id)
+        let can_only_wait =
+            surveyed.is_next_step_wait() && surveyed.state != PaymentState::NoCharge;
+        !surveyed.is_finishable && !can_only_wait && !self.is_being_handled(&record.id)
     }
 
     pub fn is_escalated(&self, id: &RecordId) -> bool {
@@ -131,8 +149,8 @@ impl World {
         escalated.into_iter().flatten().any(|one| one.id == *id)
     }
 
-    /// Whether a payment was escalated, or waits for an approver or for the service.
-    pub fn is_taken_up(&self, id: &RecordId) -> bool {
+    /// Whether a payment was escalated, or waits for an approver or for the payment service.
+    pub fn is_being_handled(&self, id: &RecordId) -> bool {
         let Some(snapshot) = self.snapshot() else {
             return false;
         };
@@ -143,33 +161,37 @@ impl World {
             || decisions.any(|one| one.id == *id && one.state.is_open())
     }
 
-    fn order_name(&self, order: Option<&OrderId>) -> Option<&PaymentNames> {
+    fn order_and_customer_labels(&self, order: Option<&OrderId>) -> Option<&PaymentDisplayInfo> {
         self.snapshot()?.details.orders.get(order?)
     }
 
     /// Returns the number of an order that customers quote, or else its id.
     pub fn order_number(&self, order: Option<&OrderId>) -> Option<String> {
         let code = self
-            .order_name(order)
+            .order_and_customer_labels(order)
             .and_then(|name| name.order_code.as_ref());
         code.or(order).map(ToString::to_string)
     }
 
-    /// Like [`Self::order_number`], and also for a payment that is in no list.
-    pub fn order_number_of(&self, record: &Record) -> Option<String> {
+    /// Like [`Self::order_number`], but it also works for a payment record that is in no list.
+    pub fn order_number_of_record(&self, record: &Record) -> Option<String> {
         let facts = self.records.get(&record.id);
         let code = facts.and_then(|facts| facts.detail.terms.step_facts.order_code.clone());
         code.or_else(|| self.order_number(record.order.as_ref()))
     }
 
-    pub fn customer_of(&self, record: &Record) -> Option<&str> {
-        self.order_name(record.order.as_ref())?.customer()
+    pub fn customer_label_of_record(&self, record: &Record) -> Option<&str> {
+        self.order_and_customer_labels(record.order.as_ref())?
+            .customer_email_or_id()
     }
 
-    /// Names a payment: by its scope and key where it has an idempotency record, and else by its order.
-    pub fn name_of(&self, id: &RecordId) -> String {
-        let record = self.record(id).filter(|_| !self.has_records());
-        let number = record.and_then(|record| self.order_number_of(record));
+    /// Returns the label of a payment: its scope and key if it has an idempotency record, and otherwise its order
+    /// number.
+    pub fn payment_display_label(&self, id: &RecordId) -> String {
+        let record = self
+            .newest_record_version(id)
+            .filter(|_| !self.has_idempotency_table());
+        let number = record.and_then(|record| self.order_number_of_record(record));
         number.map_or_else(|| id.to_string(), |number| format!("order {number}"))
     }
 }

@@ -6,81 +6,82 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::World;
+use super::ConsoleData;
 use crate::decision;
 use crate::notice::Notice;
-use ::guard::approval::{MOST_DECISIONS, ResumeRequest, ResumeState};
-use ::guard::record_facts::RecordFacts;
+use ::guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, ResumeState};
+use ::guard::record_facts::RecordWithHistory;
 use payments::answer::Answer;
 use payments::ids::{Operator, RecordId, ResumeId};
-use payments::time::{Instant, Now, Seconds, age, clock};
+use payments::time::{Instant, Now, Seconds, age, format_time_of_day};
 
-/// Hand backs that are kept; the oldest go.
-const KEPT: usize = MOST_DECISIONS;
-/// A reading this old is "last seen", not now: the list is read every few seconds, or with every third poll at the latest.
-const OLD: Seconds = Seconds(20);
+/// The maximum number of retry requests that are kept. The oldest are dropped first.
+const MAX_TRACKED_RETRY_REQUESTS: usize = MAX_DECISIONS_PER_POLL;
+/// The age after which a retry request's state is shown as "last seen" instead of current. The list is read every few
+/// seconds, or with every third poll at the latest.
+const RETRY_REQUEST_STALE_AGE: Seconds = Seconds(20);
 
 /// A request to let the service retry, in its last observed state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ObservedRetry {
-    /// The request as the database had it.
+pub struct TrackedRetryRequest {
+    /// The retry request as it was last read from the database.
     pub request: ResumeRequest,
-    /// When, by the database's clock.
+    /// The time at which the retry request was read, by the database's clock.
     pub read_at: Instant,
-    /// Whether a later list did not have it.
-    pub listed: Listed,
-    waited_for: WaitedFor,
+    /// Whether later reads of the database still listed the retry request.
+    pub listed: RetryRequestPresence,
+    waited_for: NotifyOfRetryOutcome,
 }
 
 /// Whether the database still lists a retry request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Listed {
-    /// The database answers, or has not been asked since.
+pub enum RetryRequestPresence {
+    /// The database still lists the retry request, or has not been queried since it last did.
     Yes,
-    /// The database did not answer at this time.
+    /// The database did not list the retry request at this time.
     NotAt(Instant),
 }
 
 /// Whether the user of this console is notified of the retry's outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum WaitedFor {
+enum NotifyOfRetryOutcome {
     Nobody,
     Somebody,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum News {
-    /// The state of the request changed.
+enum RetryRequestChange {
+    /// The state of the retry request changed.
     State(ResumeId),
-    /// The list does not have it any more.
+    /// The database no longer lists the retry request.
     Missing(ResumeId),
 }
 
 #[derive(Debug, Default)]
 pub struct RetryRequests {
-    seen: BTreeMap<ResumeId, ObservedRetry>,
-    /// The records for which this console requested a retry that has not been read yet, each with
-    /// its newest earlier request.
+    seen: BTreeMap<ResumeId, TrackedRetryRequest>,
+    /// The payment records for which this console created a retry request that it has not read back yet, each with its
+    /// newest earlier retry request.
     expected: BTreeMap<RecordId, Option<ResumeId>>,
-    news: Vec<News>,
-    /// Why the list cannot be read, since it could not.
+    news: Vec<RetryRequestChange>,
+    /// The reason why the list of retry requests could not be read, if the last read failed.
     trouble: Option<String>,
 }
 
 impl RetryRequests {
-    /// Notes that this console requested a retry, so that its outcome is reported however late the
-    /// request is first read.
-    pub fn expect(&mut self, id: RecordId, newest_before: Option<ResumeId>) {
+    /// Notes that this console created a retry request, so that its outcome is reported however late the request is
+    /// first read back.
+    pub fn note_retry_requested(&mut self, id: RecordId, newest_before: Option<ResumeId>) {
         self.expected.insert(id, newest_before);
     }
 
-    /// Whether this console requested a retry of this record that has not been read yet.
-    pub fn is_expected(&self, id: &RecordId) -> bool {
+    /// Whether this console created a retry request for this payment record and has not read it back yet.
+    pub fn has_unconfirmed_request(&self, id: &RecordId) -> bool {
         self.expected.contains_key(id)
     }
 
-    /// Takes the list of a poll in.
-    pub fn listed(&mut self, list: &Answer<Vec<ResumeRequest>>, me: &Operator) {
+    /// Updates the tracked retry requests from the list that a poll returned.
+    pub fn update_from_poll(&mut self, list: &Answer<Vec<ResumeRequest>>, me: &Operator) {
         let (value, at) = match list {
             Answer::Known { value, at } => (value, *at),
             Answer::NotKnown { why } | Answer::Off { why } => {
@@ -90,39 +91,42 @@ impl RetryRequests {
         };
         self.trouble = None;
         for request in value {
-            self.take(request, at, me);
+            self.track_request(request, at, me);
         }
         let numbers: BTreeSet<ResumeId> = value.iter().map(|request| request.number).collect();
-        self.miss(at, |seen| !numbers.contains(&seen.number));
-        while self.seen.len() > KEPT {
+        self.flag_missing_requests(at, |seen| !numbers.contains(&seen.number));
+        while self.seen.len() > MAX_TRACKED_RETRY_REQUESTS {
             self.seen.pop_first();
         }
     }
 
-    /// Takes the hand backs of a record that was read whole in.
-    pub fn read_whole(&mut self, facts: &RecordFacts, me: &Operator) {
+    /// Updates the tracked retry requests from the full details of a payment record.
+    pub fn update_from_record(&mut self, facts: &RecordWithHistory, me: &Operator) {
         for request in &facts.resumes {
-            self.take(request, facts.at, me);
+            self.track_request(request, facts.at, me);
         }
         let id = &facts.detail.record.id;
         let gone = |seen: &ResumeRequest| {
             seen.id == *id && !facts.resumes.iter().any(|r| r.number == seen.number)
         };
-        self.miss(facts.at, gone);
+        self.flag_missing_requests(facts.at, gone);
     }
 
-    fn take(&mut self, request: &ResumeRequest, at: Instant, me: &Operator) {
+    fn track_request(&mut self, request: &ResumeRequest, at: Instant, me: &Operator) {
         let number = request.number;
         if let Some(kept) = self.seen.get_mut(&number) {
-            let reopens = kept.request.state.is_reported() && !request.state.is_reported();
+            let reopens =
+                kept.request.state.has_reported_result() && !request.state.has_reported_result();
             if at < kept.read_at || reopens {
                 return;
             }
-            if kept.request.state != request.state && kept.waited_for == WaitedFor::Somebody {
-                self.news.push(News::State(number));
+            if kept.request.state != request.state
+                && kept.waited_for == NotifyOfRetryOutcome::Somebody
+            {
+                self.news.push(RetryRequestChange::State(number));
             }
             kept.request.clone_from(request);
-            (kept.read_at, kept.listed) = (at, Listed::Yes);
+            (kept.read_at, kept.listed) = (at, RetryRequestPresence::Yes);
             return;
         }
         let expected = self
@@ -130,22 +134,22 @@ impl RetryRequests {
             .get(&request.id)
             .is_some_and(|before| Some(number) > *before);
         let waited_for = if expected || (request.operator == *me && request.state.is_open()) {
-            WaitedFor::Somebody
+            NotifyOfRetryOutcome::Somebody
         } else {
-            WaitedFor::Nobody
+            NotifyOfRetryOutcome::Nobody
         };
         if expected {
             self.expected.remove(&request.id);
             if !request.state.is_open() {
-                self.news.push(News::State(number));
+                self.news.push(RetryRequestChange::State(number));
             }
         }
         self.seen.insert(
             number,
-            ObservedRetry {
+            TrackedRetryRequest {
                 request: request.clone(),
                 read_at: at,
-                listed: Listed::Yes,
+                listed: RetryRequestPresence::Yes,
                 waited_for,
             },
         );
@@ -153,58 +157,73 @@ impl RetryRequests {
 
     /// Marks the retry requests that a read at `at` should have listed but did not. Those already
     /// reported as ended no longer need to be listed.
-    fn miss(&mut self, at: Instant, gone: impl Fn(&ResumeRequest) -> bool) {
+    fn flag_missing_requests(&mut self, at: Instant, gone: impl Fn(&ResumeRequest) -> bool) {
         for seen in self.seen.values_mut() {
-            if seen.request.state.is_reported() || at <= seen.read_at || !gone(&seen.request) {
+            if seen.request.state.has_reported_result()
+                || at <= seen.read_at
+                || !gone(&seen.request)
+            {
                 continue;
             }
-            if seen.listed == Listed::Yes && seen.waited_for == WaitedFor::Somebody {
-                self.news.push(News::Missing(seen.request.number));
+            if seen.listed == RetryRequestPresence::Yes
+                && seen.waited_for == NotifyOfRetryOutcome::Somebody
+            {
+                self.news
+                    .push(RetryRequestChange::Missing(seen.request.number));
             }
-            seen.listed = Listed::NotAt(at);
+            seen.listed = RetryRequestPresence::NotAt(at);
         }
     }
 
-    /// Returns what somebody here waits for and is new, each with the sentence about it, if it is worth one.
-    pub fn take_news(&mut self, me: &Operator, now: Now) -> Vec<(ResumeRequest, Option<Notice>)> {
+    /// Takes the unreported changes of the retry requests that this console's user waits for. Each comes with a notice,
+    /// if it needs one.
+    pub fn take_unreported_changes(
+        &mut self,
+        me: &Operator,
+        now: Now,
+    ) -> Vec<(ResumeRequest, Option<Notice>)> {
         let news = std::mem::take(&mut self.news);
         let reported = news.into_iter().filter_map(|news| {
-            let (News::State(number) | News::Missing(number)) = news;
+            let (RetryRequestChange::State(number) | RetryRequestChange::Missing(number)) = news;
             let request = self.seen.get(&number)?.request.clone();
-            let words = describe_news(&news, &request, me, now);
+            let words = retry_change_notice(&news, &request, me, now);
             Some((request, words))
         });
         reported.collect()
     }
 
     /// Returns the newest retry request of a record.
-    pub fn get(&self, id: &RecordId) -> Option<&ObservedRetry> {
+    pub fn newest_for_record(&self, id: &RecordId) -> Option<&TrackedRetryRequest> {
         self.seen.values().rev().find(|seen| seen.request.id == *id)
     }
 
     /// Returns every retry request, newest first.
-    pub fn newest_first(&self) -> impl Iterator<Item = &ObservedRetry> {
+    pub fn newest_first(&self) -> impl Iterator<Item = &TrackedRetryRequest> {
         self.seen.values().rev()
     }
 }
 
-impl World {
+impl ConsoleData {
     /// Returns why the data about a retry request may be stale, or `None` if it is current.
-    pub fn retry_data_warning(&self, seen: &ObservedRetry, now: Now) -> Option<String> {
-        if seen.request.state.is_reported() {
+    pub fn stale_retry_request_warning(
+        &self,
+        seen: &TrackedRetryRequest,
+        now: Now,
+    ) -> Option<String> {
+        if seen.request.state.has_reported_result() {
             return None;
         }
-        if let Listed::NotAt(at) = seen.listed {
+        if let RetryRequestPresence::NotAt(at) = seen.listed {
             return Some(format!(
                 "the database no longer lists the request ({})",
-                clock(at)
+                format_time_of_day(at)
             ));
         }
-        if self.freshness(now).is_old() {
+        if self.data_freshness(now).is_outdated() {
             return Some("the data is stale".to_owned());
         }
-        let old = OLD.max(Seconds(self.setup.poll_every.0.saturating_mul(3)));
-        if age(seen.read_at, self.db_now(now)) <= old {
+        let old = RETRY_REQUEST_STALE_AGE.max(Seconds(self.setup.poll_every.0.saturating_mul(3)));
+        if age(seen.read_at, self.database_time_for_ages(now)) <= old {
             return None;
         }
         Some(
@@ -216,11 +235,16 @@ impl World {
     }
 }
 
-/// The sentence about one, if it is worth one.
-fn describe_news(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Option<Notice> {
+/// Builds the notice about a change of a retry request, or returns `None` if the change needs no notice.
+fn retry_change_notice(
+    news: &RetryRequestChange,
+    request: &ResumeRequest,
+    me: &Operator,
+    now: Now,
+) -> Option<Notice> {
     let (number, id) = (request.number, &request.id);
     let worker = request.worker.as_deref().unwrap_or("a recoverer");
-    if let News::Missing(_) = news {
+    if let RetryRequestChange::Missing(_) = news {
         let text = format!(
             "{number} of {id} is no longer listed, so its result is NOT KNOWN. Look the \
              payment up."
@@ -237,7 +261,7 @@ fn describe_news(news: &News, request: &ResumeRequest, me: &Operator, now: Now) 
         return None;
     }
     if !request.is_retry() {
-        return decision::notice(request, now);
+        return decision::resume_decision_outcome_notice(request, now);
     }
     match request.state {
         ResumeState::Waiting | ResumeState::Taken => None,

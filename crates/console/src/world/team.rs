@@ -4,39 +4,40 @@ use std::collections::BTreeMap;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::keys::keymap::{AppCommand, Command, TicketCommand};
-use crate::keys::own::OwnKey;
+use crate::keys::keymap::{AppCommand, Command, SupportCaseCommand};
+use crate::keys::own::CustomKeyBinding;
 use guard::action::Request;
 use payments::record::Record;
 use payments::time::{Instant, Seconds};
-use triage::reply::Languages;
+use triage::reply::ReplyLanguages;
 
 #[derive(Debug, Clone, Default)]
-pub struct Team {
+pub struct TeamSettings {
     /// The runbook for each alarm, by the signal's name or the rule's id.
     pub runbooks: BTreeMap<String, String>,
     /// Addresses of logs, traces and dashboards, by name.
-    pub links: BTreeMap<String, Link>,
-    /// The filters that `@name` refers to.
+    pub links: BTreeMap<String, LinkTemplate>,
+    /// The saved list filters, which an operator applies by typing `@name`.
     pub filters: BTreeMap<String, String>,
-    pub keys: Vec<OwnKey>,
-    pub languages: Languages,
-    pub seat: Seat,
-    /// The result of the last rehearsal of this configuration, as plans show it.
+    pub keys: Vec<CustomKeyBinding>,
+    pub languages: ReplyLanguages,
+    pub seat: ConsoleUserRole,
+    /// The result of the last rehearsal of this configuration, as the text that plan dialogs show.
     pub rehearsal: Option<String>,
 }
 
 /// The role of the person for whom a console is opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Seat {
+pub enum ConsoleUserRole {
     #[default]
     OnCall,
-    /// `unstuck ticket`: one screen, no files, and no change to a payment.
+    /// A support agent, who runs `unstuck ticket`. They get one screen, cannot export files and cannot change a
+    /// payment.
     Support,
 }
 
-impl Seat {
-    pub fn allows(self, command: Command) -> bool {
+impl ConsoleUserRole {
+    pub fn allows_command(self, command: Command) -> bool {
         self == Self::OnCall
             || matches!(
                 command,
@@ -46,7 +47,7 @@ impl Seat {
                 command,
                 Command::Go
                     | Command::App(AppCommand::CommandLine | AppCommand::Sql)
-                    | Command::Ticket(TicketCommand::Export | TicketCommand::Refunds)
+                    | Command::Ticket(SupportCaseCommand::Export | SupportCaseCommand::Refunds)
                     | Command::Ask(_)
             )
     }
@@ -54,11 +55,11 @@ impl Seat {
 
 /// A URL template whose placeholders are filled in from a record.
 #[derive(Debug, Clone)]
-pub struct Link(String);
+pub struct LinkTemplate(String);
 
-type Value = fn(&Record) -> Option<String>;
+type PlaceholderValueFn = fn(&Record) -> Option<String>;
 
-const VALUES: [(&str, Value); 7] = [
+const LINK_PLACEHOLDERS: [(&str, PlaceholderValueFn); 7] = [
     ("{scope}", |record| Some(record.id.scope.to_string())),
     ("{key}", |record| Some(record.id.key.to_string())),
     ("{order}", |record| Some(record.order.as_ref()?.to_string())),
@@ -69,24 +70,28 @@ const VALUES: [(&str, Value); 7] = [
         Some(record.provider_ref.as_ref()?.to_string())
     }),
     ("{from}", |record| {
-        Some(stamp(MARGIN.before(record.created_at)))
+        Some(format_iso_timestamp(
+            LINK_TIME_RANGE_PADDING.before(record.created_at),
+        ))
     }),
     ("{to}", |record| {
-        Some(stamp(MARGIN.after(record.changed_at)))
+        Some(format_iso_timestamp(
+            LINK_TIME_RANGE_PADDING.after(record.changed_at),
+        ))
     }),
 ];
 
-/// The margin that `{from}` and `{to}` add around a record's lifetime.
-const MARGIN: Seconds = Seconds(300);
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
+/// The time that the link placeholders `{from}` and `{to}` add before and after a payment record's lifetime.
+const LINK_TIME_RANGE_PADDING: Seconds = Seconds(300);
+const URL_ESCAPED_CHARS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
-fn stamp(at: Instant) -> String {
+fn format_iso_timestamp(at: Instant) -> String {
     at.format("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-impl Link {
+impl LinkTemplate {
     pub fn parse(text: &str) -> Result<Self, String> {
-        let names = VALUES.map(|(name, _)| name);
+        let names = LINK_PLACEHOLDERS.map(|(name, _)| name);
         if names
             .iter()
             .fold(text.to_owned(), |rest, name| rest.replace(name, ""))
@@ -101,15 +106,15 @@ impl Link {
         Ok(Self(text.to_owned()))
     }
 
-    /// Returns `None` when the record lacks a value that the address needs.
-    pub fn to(&self, record: &Record) -> Option<String> {
-        VALUES
+    /// Fills the URL template in from a record. Returns `None` if the record lacks a value that the URL needs.
+    pub fn url_for_record(&self, record: &Record) -> Option<String> {
+        LINK_PLACEHOLDERS
             .iter()
             .filter(|(name, _)| self.0.contains(name))
             .try_fold(self.0.clone(), |text, (name, value)| {
                 Some(text.replace(
                     name,
-                    &utf8_percent_encode(&value(record)?, ESCAPED).to_string(),
+                    &utf8_percent_encode(&value(record)?, URL_ESCAPED_CHARS).to_string(),
                 ))
             })
     }

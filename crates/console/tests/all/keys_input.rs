@@ -11,53 +11,76 @@ fn at(millis: i64) -> Now {
 
 #[test]
 fn a_burst_is_swallowed_until_the_keys_stop() {
-    let mut guards = InputGuards::default();
-    let text: Vec<Verdict> = "charge twice!"
+    let mut guards = AccidentalKeyFilter::default();
+    let text: Vec<KeyPressFilterResult> = "charge twice!"
         .chars()
         .zip(0..)
-        .map(|(c, i)| guards.judge(Chord::char(c), at(i)))
+        .map(|(c, i)| guards.classify_key_press(Chord::from_char(c), at(i)))
         .collect();
-    assert_eq!(text.iter().filter(|v| **v == Verdict::Counts).count(), 8);
-    assert_eq!(text.last(), Some(&Verdict::Burst(13)));
-    assert_eq!(guards.judge(Chord::char('j'), at(100)), Verdict::Burst(14));
-    assert_eq!(guards.judge(Chord::char('j'), at(400)), Verdict::Counts);
+    assert_eq!(
+        text.iter()
+            .filter(|v| **v == KeyPressFilterResult::Counts)
+            .count(),
+        8
+    );
+    assert_eq!(text.last(), Some(&KeyPressFilterResult::Burst(13)));
+    assert_eq!(
+        guards.classify_key_press(Chord::from_char('j'), at(100)),
+        KeyPressFilterResult::Burst(14)
+    );
+    assert_eq!(
+        guards.classify_key_press(Chord::from_char('j'), at(400)),
+        KeyPressFilterResult::Counts
+    );
 }
 
 #[test]
 fn keys_count_after_the_clock_was_set_back() {
-    let mut guards = InputGuards::default();
-    guards.focus(at(7_199_000));
+    let mut guards = AccidentalKeyFilter::default();
+    guards.record_focus_gained(at(7_199_000));
     for millis in [7_200_000].into_iter().chain((0..20).map(|nth| nth * 200)) {
-        assert_eq!(guards.judge(Chord::char('a'), at(millis)), Verdict::Counts);
+        assert_eq!(
+            guards.classify_key_press(Chord::from_char('a'), at(millis)),
+            KeyPressFilterResult::Counts
+        );
     }
 }
 
 #[test]
 fn holding_a_movement_key_is_no_burst() {
-    let mut guards = InputGuards::default();
+    let mut guards = AccidentalKeyFilter::default();
     for i in 0..40 {
-        assert_eq!(guards.judge(Chord::char('j'), at(i)), Verdict::Counts);
+        assert_eq!(
+            guards.classify_key_press(Chord::from_char('j'), at(i)),
+            KeyPressFilterResult::Counts
+        );
     }
 }
 
 #[test]
 fn letters_wait_after_focus() {
-    let mut guards = InputGuards::default();
-    guards.focus(at(0));
+    let mut guards = AccidentalKeyFilter::default();
+    guards.record_focus_gained(at(0));
     assert_eq!(
-        guards.judge(Chord::char('a'), at(200)),
-        Verdict::TooSoonAfterFocus
+        guards.classify_key_press(Chord::from_char('a'), at(200)),
+        KeyPressFilterResult::TooSoonAfterFocus
     );
-    assert_eq!(guards.judge(Key::Esc.into(), at(210)), Verdict::Counts);
-    assert_eq!(guards.judge(Chord::char('a'), at(600)), Verdict::Counts);
+    assert_eq!(
+        guards.classify_key_press(Key::Esc.into(), at(210)),
+        KeyPressFilterResult::Counts
+    );
+    assert_eq!(
+        guards.classify_key_press(Chord::from_char('a'), at(600)),
+        KeyPressFilterResult::Counts
+    );
 }
 
 #[test]
 fn a_step_is_answered_only_after_it_was_seen() {
-    let mut step = OnScreen::not_yet();
-    assert!(!step.can_be_answered(at(10_000)));
-    step.drawn(at(0));
-    step.drawn(at(300));
-    assert!(!step.can_be_answered(at(399)));
-    assert!(step.can_be_answered(at(400)));
+    let mut step = FirstDrawnAt::not_drawn_yet();
+    assert!(!step.is_visible_long_enough(at(10_000)));
+    step.mark_drawn(at(0));
+    step.mark_drawn(at(300));
+    assert!(!step.is_visible_long_enough(at(399)));
+    assert!(step.is_visible_long_enough(at(400)));
 }

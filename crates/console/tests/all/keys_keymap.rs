@@ -44,8 +44,8 @@ fn scopes_that_are_in_force_together_do_not_hide_each_other() {
         for binding in KEYMAP.iter().filter(|b| b.scope == inner) {
             for chord in binding.chords {
                 // Binding a key to the same command again does not hide it.
-                let hidden =
-                    lookup(&[Scope::Global], *chord).filter(|hidden| *hidden != binding.command);
+                let hidden = command_for_key(&[Scope::Global], *chord)
+                    .filter(|hidden| *hidden != binding.command);
                 assert_eq!(hidden, None, "{inner:?} hides {chord}");
             }
         }
@@ -77,7 +77,7 @@ fn keys_that_belong_to_others_are_never_bound() {
             binding
                 .chords
                 .iter()
-                .all(|c| c.held != console::keys::key::Held::Alt)
+                .all(|c| c.held != console::keys::key::KeyModifier::Alt)
         );
     }
 }
@@ -103,7 +103,7 @@ fn no_letter_outside_the_menu_prepares_an_action() {
 
 #[test]
 fn the_readme_table_has_every_binding() {
-    let table = markdown();
+    let table = keymap_markdown();
     for binding in KEYMAP {
         assert!(
             table.contains(&format!("| {} |", binding.says)),

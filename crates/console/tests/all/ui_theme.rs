@@ -8,8 +8,8 @@ use ratatui::style::Color;
 
 #[test]
 fn every_embedded_theme_is_whole_and_every_file_is_embedded() {
-    for (name, _) in FILES {
-        let theme = Theme::named(name).expect(name);
+    for (name, _) in BUILT_IN_THEMES {
+        let theme = Theme::load_built_in(name).expect(name);
         assert_eq!(theme.name(), *name);
     }
     let mut found: Vec<String> = std::fs::read_dir("../../themes")
@@ -24,12 +24,15 @@ fn every_embedded_theme_is_whole_and_every_file_is_embedded() {
         })
         .collect();
     found.sort();
-    assert_eq!(found, FILES.iter().map(|(n, _)| *n).collect::<Vec<_>>());
+    assert_eq!(
+        found,
+        BUILT_IN_THEMES.iter().map(|(n, _)| *n).collect::<Vec<_>>()
+    );
 }
 
 #[test]
 fn mono_has_no_colour_and_keeps_meanings_apart() {
-    let mono = Theme::mono();
+    let mono = Theme::monochrome();
     for role in Role::ALL {
         let style = mono.style(*role);
         assert!(style.fg.is_none_or(|c| c == Color::Reset), "{role:?}");
@@ -85,7 +88,7 @@ fn mistakes_are_named() {
 fn text_that_cannot_be_read_on_the_ground_of_its_theme_is_refused() {
     let own = |base: &str, colour: u8| {
         let text = format!("inherits = \"{base}\"\n[roles]\ncaution = {{ fg = \"{colour}\" }}");
-        Theme::from_files("ours", &[FILES, &[("ours", &text)]].concat())
+        Theme::from_files("ours", &[BUILT_IN_THEMES, &[("ours", &text)]].concat())
             .map(|_| ())
             .map_err(|why| why.to_string())
     };

@@ -9,18 +9,18 @@ use nix::unistd::{Gid, Uid, User, chown, geteuid};
 
 use super::error::ClusterError;
 
-/// The account server programs run under.
+/// The operating system account under which the PostgreSQL programs run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Account {
+pub(super) enum ServerOsAccount {
     /// The current user, who is not root.
     Own,
     /// The unprivileged account to switch to, because the current user is root.
     StepDown { uid: Uid, gid: Gid },
 }
 
-impl Account {
+impl ServerOsAccount {
     /// Chooses the current user or, for root, the first of `postgres` and `nobody` that exists.
-    pub(super) fn choose() -> Result<Self, ClusterError> {
+    pub(super) fn choose_non_root() -> Result<Self, ClusterError> {
         if !geteuid().is_root() {
             return Ok(Self::Own);
         }
@@ -36,7 +36,7 @@ impl Account {
 
     /// Builds a command that runs under this account, without an inherited environment or input. It
     /// gets its own process group, so that Ctrl-C in the terminal does not reach it.
-    pub(super) fn command(self, program: &Path) -> Command {
+    pub(super) fn build_command(self, program: &Path) -> Command {
         let mut command = Command::new(program);
         command
             .env_clear()
@@ -54,7 +54,7 @@ impl Account {
     }
 
     /// Makes this account the owner of `path`.
-    pub(super) fn give(self, path: &Path) -> Result<(), ClusterError> {
+    pub(super) fn take_ownership_of_path(self, path: &Path) -> Result<(), ClusterError> {
         match self {
             Self::Own => Ok(()),
             Self::StepDown { uid, gid } => {
@@ -66,8 +66,9 @@ impl Account {
         }
     }
 
-    /// Mode of the cluster's top directory: another account must be able to pass through it.
-    pub(super) fn top_mode(self) -> u32 {
+    /// Returns the permission mode of the cluster's top directory. If the server runs under another account, that
+    /// account must be able to pass through it.
+    pub(super) fn cluster_dir_permissions(self) -> u32 {
         match self {
             Self::Own => 0o700,
             Self::StepDown { .. } => 0o711,

@@ -4,10 +4,10 @@
 //! fire. Its name says so wherever it is shown.
 
 #[cfg(bundled_archive)]
-static ARCHIVE: &[u8] = include_bytes!(env!("UNSTUCK_BUNDLED_ARCHIVE"));
+static POSTGRES_ARCHIVE: &[u8] = include_bytes!(env!("UNSTUCK_BUNDLED_ARCHIVE"));
 
-/// Unpacks the programs under `directory` and returns the folder with `initdb` and `postgres`;
-/// `None` when this build carries none.
+/// Unpacks the bundled PostgreSQL programs under `directory`, and returns the folder with `initdb` and `postgres`.
+/// Returns `None` if this build includes none.
 #[cfg(bundled_archive)]
 pub(super) fn unpack(
     directory: &std::path::Path,
@@ -16,7 +16,7 @@ pub(super) fn unpack(
 
     let programs = directory.join("pg");
     std::fs::create_dir(&programs).map_err(ClusterError::Unpack)?;
-    let plain = ruzstd::decoding::StreamingDecoder::new(ARCHIVE)
+    let plain = ruzstd::decoding::StreamingDecoder::new(POSTGRES_ARCHIVE)
         .map_err(|error| ClusterError::Unpack(std::io::Error::other(error)))?;
     let mut archive = tar::Archive::new(plain);
     archive.set_preserve_permissions(true);

@@ -7,43 +7,44 @@ use super::error::ClusterError;
 use crate::sql;
 
 /// The name prefix of the demo's databases.
-const PREFIX: &str = "unstuck_lab_";
+const DATABASE_NAME_PREFIX: &str = "unstuck_lab_";
 
 /// A database that this process created. It cannot be constructed from an existing database.
 #[derive(Debug)]
-pub struct LabDatabase {
+pub struct TemporaryDatabase {
     name: String,
     token: String,
     admin: PgConnectOptions,
     maintenance: PgConnectOptions,
     logins: Vec<String>,
-    removal: Removal,
+    removal: DatabaseRemovalState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Removal {
+enum DatabaseRemovalState {
     /// The database is removed when this value is dropped.
     Ours,
     /// The database is already removed, or will be removed together with its server.
     Settled,
 }
 
-impl LabDatabase {
-    /// Makes an empty database, or a copy of `template`, and marks it. Nobody may be connected to a template.
+impl TemporaryDatabase {
+    /// Creates an empty database, or a copy of `template`, and marks it as owned by this process. Nobody may be
+    /// connected to the template.
     pub(super) async fn create(
         maintenance: &PgConnectOptions,
         purpose: &str,
         template: Option<&Self>,
     ) -> Result<Self, ClusterError> {
-        let name = format!("{PREFIX}{}", random_word(10));
-        let token = random_word(24);
+        let name = format!("{DATABASE_NAME_PREFIX}{}", random_alphanumeric(10));
+        let token = random_alphanumeric(24);
         let mut connection = maintenance.connect().await?;
         let copied = template
-            .map(|template| format!(" TEMPLATE {}", sql::ident(&template.name)))
+            .map(|template| format!(" TEMPLATE {}", sql::quote_identifier(&template.name)))
             .unwrap_or_default();
-        sql::run(
+        sql::execute_script(
             &mut connection,
-            &format!("CREATE DATABASE {}{copied}", sql::ident(&name)),
+            &format!("CREATE DATABASE {}{copied}", sql::quote_identifier(&name)),
         )
         .await?;
         let admin = maintenance.clone().database(&name);
@@ -53,21 +54,21 @@ impl LabDatabase {
             admin,
             maintenance: maintenance.clone(),
             logins: Vec::new(),
-            removal: Removal::Ours,
+            removal: DatabaseRemovalState::Ours,
         };
-        let comment = sql::literal(&format!("throw-away, made by unstuck for: {purpose}"));
-        sql::run(
+        let comment = sql::quote_literal(&format!("throw-away, made by unstuck for: {purpose}"));
+        sql::execute_script(
             &mut connection,
             &format!(
                 "COMMENT ON DATABASE {} IS {comment}",
-                sql::ident(&made.name)
+                sql::quote_identifier(&made.name)
             ),
         )
         .await?;
         connection.close().await?;
         let mut inside = made.admin.connect().await?;
         // A copy comes with the marker of its template.
-        sql::run(
+        sql::execute_script(
             &mut inside,
             "DROP SCHEMA IF EXISTS unstuck_lab CASCADE; CREATE SCHEMA unstuck_lab; CREATE TABLE unstuck_lab.marker (token text PRIMARY KEY, made_at timestamptz NOT NULL DEFAULT now())",
         )
@@ -80,7 +81,7 @@ impl LabDatabase {
         Ok(made)
     }
 
-    /// Its name, `unstuck_lab_…`.
+    /// Returns the database's name, which has the form `unstuck_lab_…`.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -90,8 +91,8 @@ impl LabDatabase {
         self.admin.clone()
     }
 
-    /// Returns the connection options of a login from [`LabDatabase::create_login`].
-    pub fn login_options(&self, login: &Login) -> PgConnectOptions {
+    /// Returns the connection options of a login from [`TemporaryDatabase::create_login`].
+    pub fn login_options(&self, login: &DatabaseLogin) -> PgConnectOptions {
         self.admin
             .clone()
             .username(&login.name)
@@ -102,7 +103,10 @@ impl LabDatabase {
     ///
     /// # Errors
     /// [`ClusterError::ForeignDatabase`] when the marker of this process is not there.
-    pub async fn verify(&self, connection: &mut PgConnection) -> Result<(), ClusterError> {
+    pub async fn verify_ownership_marker(
+        &self,
+        connection: &mut PgConnection,
+    ) -> Result<(), ClusterError> {
         let found: Result<Option<String>, sqlx::Error> =
             sqlx::query_scalar("SELECT token FROM unstuck_lab.marker WHERE token = $1")
                 .bind(&self.token)
@@ -122,31 +126,34 @@ impl LabDatabase {
         &mut self,
         hint: &str,
         groups: &[&str],
-    ) -> Result<Login, ClusterError> {
-        let login = Login {
-            name: format!("{hint}_{}", random_word(6)),
-            password: random_word(20),
+    ) -> Result<DatabaseLogin, ClusterError> {
+        let login = DatabaseLogin {
+            name: format!("{hint}_{}", random_alphanumeric(6)),
+            password: random_alphanumeric(20),
         };
         let mut connection = self.admin.connect().await?;
         let mut statement = format!(
             "CREATE ROLE {} LOGIN PASSWORD {}",
-            sql::ident(&login.name),
-            sql::literal(&login.password)
+            sql::quote_identifier(&login.name),
+            sql::quote_literal(&login.password)
         );
         if !groups.is_empty() {
-            let list: Vec<String> = groups.iter().map(|group| sql::ident(group)).collect();
+            let list: Vec<String> = groups
+                .iter()
+                .map(|group| sql::quote_identifier(group))
+                .collect();
             statement.push_str(" IN ROLE ");
             statement.push_str(&list.join(", "));
         }
-        sql::run(&mut connection, &statement).await?;
+        sql::execute_script(&mut connection, &statement).await?;
         self.logins.push(login.name.clone());
         connection.close().await?;
         Ok(login)
     }
 
     /// Skips removing the database, to save time when its whole server is about to be removed.
-    pub(crate) fn skip_removal(&mut self) {
-        self.removal = Removal::Settled;
+    pub(crate) fn skip_removal_on_drop(&mut self) {
+        self.removal = DatabaseRemovalState::Settled;
     }
 
     /// Removes the database and its logins.
@@ -154,17 +161,17 @@ impl LabDatabase {
     /// # Errors
     /// Returns the server's error. The database may then still exist.
     pub async fn remove(mut self) -> Result<(), ClusterError> {
-        if self.removal == Removal::Settled {
+        if self.removal == DatabaseRemovalState::Settled {
             return Ok(());
         }
-        self.removal = Removal::Settled;
+        self.removal = DatabaseRemovalState::Settled;
         drop_database_and_logins(&self.maintenance, &self.name, &self.logins).await
     }
 }
 
-impl Drop for LabDatabase {
+impl Drop for TemporaryDatabase {
     fn drop(&mut self) {
-        if self.removal == Removal::Settled {
+        if self.removal == DatabaseRemovalState::Settled {
             return;
         }
         let (maintenance, name, logins) = (
@@ -200,13 +207,16 @@ async fn drop_database_and_logins(
     logins: &[String],
 ) -> Result<(), ClusterError> {
     let mut connection = maintenance.connect().await?;
-    sql::run(
+    sql::execute_script(
         &mut connection,
-        &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", sql::ident(name)),
+        &format!(
+            "DROP DATABASE IF EXISTS {} WITH (FORCE)",
+            sql::quote_identifier(name)
+        ),
     )
     .await?;
     for login in logins {
-        drop_login(&mut connection, login).await?;
+        drop_login_role(&mut connection, login).await?;
     }
     connection.close().await?;
     Ok(())
@@ -214,26 +224,26 @@ async fn drop_database_and_logins(
 
 /// Drops a role. Roles belong to the whole server, so this retries if another demo changes its own
 /// at the same time.
-async fn drop_login(connection: &mut PgConnection, login: &str) -> Result<(), sqlx::Error> {
-    let statement = format!("DROP ROLE IF EXISTS {}", sql::ident(login));
+async fn drop_login_role(connection: &mut PgConnection, login: &str) -> Result<(), sqlx::Error> {
+    let statement = format!("DROP ROLE IF EXISTS {}", sql::quote_identifier(login));
     for _ in 0..5 {
-        if sql::run(connection, &statement).await.is_ok() {
+        if sql::execute_script(connection, &statement).await.is_ok() {
             return Ok(());
         }
         tokio::time::sleep(std::time::Duration::from_millis(50)).await;
     }
-    sql::run(connection, &statement).await
+    sql::execute_script(connection, &statement).await
 }
 
 /// A database user of the demo.
 #[derive(Debug, Clone)]
-pub struct Login {
+pub struct DatabaseLogin {
     pub name: String,
-    /// Its password, for the loopback port (the socket asks for none).
+    /// The user's password for the loopback port. Connections through the socket need none.
     pub password: String,
 }
 
-pub(super) fn random_word(letters: usize) -> String {
+pub(super) fn random_alphanumeric(letters: usize) -> String {
     std::iter::repeat_with(fastrand::alphanumeric)
         .map(|letter| letter.to_ascii_lowercase())
         .take(letters)

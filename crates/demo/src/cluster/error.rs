@@ -11,7 +11,7 @@ pub enum ClusterError {
          Install one with: {install}"
     )]
     NoServer {
-        /// The places that were searched, as text for the message.
+        /// The places that were searched for PostgreSQL, as text for the error message.
         looked: String,
         /// The command that installs PostgreSQL on this system.
         install: String,
@@ -22,7 +22,7 @@ pub enum ClusterError {
          to run it as. Run unstuck as an ordinary user"
     )]
     NobodyToRunAs,
-    /// `initdb` or `postgres` ended, or never accepted a connection.
+    /// `initdb` or `postgres` exited, or the server never accepted a connection.
     #[error("PostgreSQL from {program} did not start: {detail}")]
     DidNotStart {
         /// The program that was started.
@@ -30,13 +30,13 @@ pub enum ClusterError {
         /// The last lines of the program's output.
         detail: String,
     },
-    /// The bundled archive could not be unpacked.
+    /// The bundled PostgreSQL archive could not be unpacked.
     #[error("the bundled PostgreSQL could not be unpacked: {0}")]
     Unpack(#[source] std::io::Error),
-    /// The operating system refused something.
+    /// An operating system call failed.
     #[error("cannot {doing}: {source}")]
     Io {
-        /// What was being done, as an infinitive.
+        /// The operation that failed, as an infinitive such as "find a free port".
         doing: &'static str,
         source: std::io::Error,
     },
@@ -46,13 +46,13 @@ pub enum ClusterError {
     /// This process began to exit while the server was starting.
     #[error("the temporary PostgreSQL server was interrupted while starting")]
     Interrupted,
-    /// A database without this process's own marker.
+    /// The database lacks the marker that shows that this process created it.
     #[error(
         "refusing to use database \"{0}\", because the demo only uses databases that this \
          process created"
     )]
     ForeignDatabase(String),
-    /// The demo only kills, freezes or restarts a server that it started.
+    /// The demo did not start this PostgreSQL server, so it refuses to kill, freeze or restart it.
     #[error("the demo did not start this PostgreSQL server, so it will not stop it")]
     NotOurs,
     /// The server answered with an error.
@@ -61,7 +61,7 @@ pub enum ClusterError {
 }
 
 impl ClusterError {
-    pub(super) fn io(doing: &'static str) -> impl FnOnce(std::io::Error) -> Self {
+    pub(super) fn wrap_io_error(doing: &'static str) -> impl FnOnce(std::io::Error) -> Self {
         move |source| Self::Io { doing, source }
     }
 }

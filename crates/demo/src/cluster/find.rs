@@ -5,25 +5,25 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::account::Account;
+use super::account::ServerOsAccount;
 
 /// The oldest major version that the demo's schema and functions run on.
-const OLDEST: u32 = 13;
+const MIN_POSTGRES_VERSION: u32 = 13;
 
-/// Which of the system's programs may be used.
+/// Which of the PostgreSQL programs that are installed on this system may be used.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum SystemPrograms {
-    /// Look in the usual places.
+pub enum PostgresBinarySearch {
+    /// Search the usual installation directories for PostgreSQL.
     #[default]
     Search,
-    /// Use this directory and no other.
+    /// Use only the PostgreSQL programs in this directory.
     Directory(PathBuf),
-    /// Act as if the system had none.
+    /// Behave as if PostgreSQL were not installed on this system.
     Hidden,
 }
 
-impl SystemPrograms {
-    /// Reads `UNSTUCK_POSTGRES_BIN`: a directory, or `none`.
+impl PostgresBinarySearch {
+    /// Reads the environment variable `UNSTUCK_POSTGRES_BIN`, which names a directory or is `none`.
     pub fn from_env() -> Self {
         match std::env::var_os("UNSTUCK_POSTGRES_BIN") {
             None => Self::Search,
@@ -33,21 +33,21 @@ impl SystemPrograms {
         }
     }
 
-    /// The first directory whose `postgres --version` runs for `account`, with that version.
-    pub(super) fn find(&self, account: Account) -> Option<(PathBuf, String)> {
+    /// Returns the first directory in which `account` can run `postgres --version`, together with that version.
+    pub(super) fn find_installation(&self, account: ServerOsAccount) -> Option<(PathBuf, String)> {
         let candidates = match self {
             Self::Hidden => Vec::new(),
             Self::Directory(directory) => vec![directory.clone()],
-            Self::Search => usual_places(),
+            Self::Search => usual_install_dirs(),
         };
         candidates.into_iter().find_map(|directory| {
-            let version = probe(&directory, account)?;
+            let version = probe_postgres_version(&directory, account)?;
             Some((directory, version))
         })
     }
 
     /// Describes the searched places, for the error that no server was found.
-    pub(super) fn looked(&self) -> String {
+    pub(super) fn describe_searched_places(&self) -> String {
         match self {
             Self::Hidden => "no system directory, because UNSTUCK_POSTGRES_BIN=none".to_owned(),
             Self::Directory(directory) => format!("{}, which UNSTUCK_POSTGRES_BIN names", directory.display()),
@@ -59,13 +59,13 @@ impl SystemPrograms {
     }
 }
 
-/// The version of the server programs in `directory`, if both are there, run, and are new enough.
-pub(super) fn probe(directory: &Path, account: Account) -> Option<String> {
+/// Returns the PostgreSQL version in `directory`, if `initdb` and `postgres` are both there, run, and are new enough.
+pub(super) fn probe_postgres_version(directory: &Path, account: ServerOsAccount) -> Option<String> {
     if !directory.join("initdb").is_file() {
         return None;
     }
     let output = account
-        .command(&directory.join("postgres"))
+        .build_command(&directory.join("postgres"))
         .arg("--version")
         .current_dir("/")
         .stderr(Stdio::null())
@@ -80,33 +80,45 @@ pub(super) fn probe(directory: &Path, account: Account) -> Option<String> {
         .collect::<String>()
         .parse()
         .ok()?;
-    (output.status.success() && major >= OLDEST).then_some(version)
+    (output.status.success() && major >= MIN_POSTGRES_VERSION).then_some(version)
 }
 
-fn usual_places() -> Vec<PathBuf> {
+fn usual_install_dirs() -> Vec<PathBuf> {
     let mut places: Vec<PathBuf> = std::env::var_os("PATH")
         .map(|path| std::env::split_paths(&path).collect())
         .unwrap_or_default();
-    places.extend(newest_first(Path::new("/usr/lib/postgresql"), "", "bin"));
-    places.extend(newest_first(Path::new("/usr"), "pgsql-", "bin"));
+    places.extend(version_dirs_newest_first(
+        Path::new("/usr/lib/postgresql"),
+        "",
+        "bin",
+    ));
+    places.extend(version_dirs_newest_first(
+        Path::new("/usr"),
+        "pgsql-",
+        "bin",
+    ));
     for brew in [
         "/opt/homebrew/opt",
         "/usr/local/opt",
         "/home/linuxbrew/.linuxbrew/opt",
     ] {
-        places.extend(newest_first(Path::new(brew), "postgresql", "bin"));
+        places.extend(version_dirs_newest_first(
+            Path::new(brew),
+            "postgresql",
+            "bin",
+        ));
     }
-    places.extend(newest_first(
+    places.extend(version_dirs_newest_first(
         Path::new("/Applications/Postgres.app/Contents/Versions"),
         "",
         "bin",
     ));
-    places.extend(pg_config());
+    places.extend(pg_config_bindir());
     places
 }
 
-/// `parent/<prefix><version>/<child>` for every version there is, the newest first.
-fn newest_first(parent: &Path, prefix: &str, child: &str) -> Vec<PathBuf> {
+/// Lists the directories `parent/<prefix><version>/<child>` of all installed versions, newest first.
+fn version_dirs_newest_first(parent: &Path, prefix: &str, child: &str) -> Vec<PathBuf> {
     let mut found: Vec<(u32, PathBuf)> = std::fs::read_dir(parent)
         .into_iter()
         .flatten()
@@ -130,7 +142,7 @@ fn newest_first(parent: &Path, prefix: &str, child: &str) -> Vec<PathBuf> {
     found.into_iter().map(|(_, path)| path).collect()
 }
 
-fn pg_config() -> Option<PathBuf> {
+fn pg_config_bindir() -> Option<PathBuf> {
     let output = Command::new("pg_config")
         .arg("--bindir")
         .stdin(Stdio::null())
@@ -142,15 +154,15 @@ fn pg_config() -> Option<PathBuf> {
 }
 
 /// The one command that installs PostgreSQL on this system.
-pub(super) fn install_command() -> String {
+pub(super) fn postgres_install_command() -> String {
     if cfg!(target_os = "macos") {
         return "brew install postgresql@17".to_owned();
     }
     let release = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
-    install_command_for(&release).to_owned()
+    install_command_for_distro(&release).to_owned()
 }
 
-fn install_command_for(os_release: &str) -> &'static str {
+fn install_command_for_distro(os_release: &str) -> &'static str {
     let words: Vec<String> = os_release
         .lines()
         .filter_map(|line| {
@@ -186,14 +198,17 @@ mod tests {
     #[test]
     fn the_command_fits_the_system() {
         assert_eq!(
-            install_command_for("ID=debian\n"),
+            install_command_for_distro("ID=debian\n"),
             "sudo apt-get install -y postgresql"
         );
         assert_eq!(
-            install_command_for("ID=rocky\nID_LIKE=\"rhel centos fedora\"\n"),
+            install_command_for_distro("ID=rocky\nID_LIKE=\"rhel centos fedora\"\n"),
             "sudo dnf install -y postgresql-server"
         );
-        assert_eq!(install_command_for("ID=alpine\n"), "apk add postgresql");
+        assert_eq!(
+            install_command_for_distro("ID=alpine\n"),
+            "apk add postgresql"
+        );
     }
 
     #[test]
@@ -202,7 +217,7 @@ mod tests {
         for version in ["9.6", "17", "15"] {
             std::fs::create_dir_all(parent.path().join(version)).unwrap();
         }
-        let names: Vec<String> = newest_first(parent.path(), "", "bin")
+        let names: Vec<String> = version_dirs_newest_first(parent.path(), "", "bin")
             .iter()
             .map(|path| {
                 path.strip_prefix(parent.path())
@@ -219,7 +234,13 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("initdb"), "").unwrap();
         std::fs::write(directory.path().join("postgres"), "not a program").unwrap();
-        assert_eq!(probe(directory.path(), Account::Own), None);
-        assert_eq!(SystemPrograms::Hidden.find(Account::Own), None);
+        assert_eq!(
+            probe_postgres_version(directory.path(), ServerOsAccount::Own),
+            None
+        );
+        assert_eq!(
+            PostgresBinarySearch::Hidden.find_installation(ServerOsAccount::Own),
+            None
+        );
     }
 }

@@ -5,23 +5,23 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
-use super::account::Account;
+use super::account::ServerOsAccount;
 use super::error::ClusterError;
-use super::options::{ClusterOptions, StatementLog, SynchronousCommit};
-use super::workdir::WorkDir;
+use super::options::{ClusterOptions, StatementLogging, SynchronousCommit};
+use super::workdir::ClusterTempDir;
 
-/// What is needed to start the same server again.
+/// The account, programs, port and settings that are needed to start the same PostgreSQL server again.
 #[derive(Debug)]
-pub(super) struct Launcher {
-    pub(super) account: Account,
+pub(super) struct PostgresLauncher {
+    pub(super) account: ServerOsAccount,
     pub(super) programs: PathBuf,
     pub(super) port: u16,
     settings: Vec<(String, String)>,
 }
 
-impl Launcher {
+impl PostgresLauncher {
     pub(super) fn new(
-        account: Account,
+        account: ServerOsAccount,
         programs: PathBuf,
         options: &ClusterOptions,
     ) -> Result<Self, ClusterError> {
@@ -29,22 +29,26 @@ impl Launcher {
             account,
             programs,
             port: free_port()?,
-            settings: settings(options),
+            settings: postgres_settings(options),
         })
     }
 
     /// Initialises the cluster. The TCP port needs a password. The socket uses trust
     /// authentication, because other users cannot enter its directory.
-    pub(super) fn initdb(&self, directory: &WorkDir, password: &str) -> Result<(), ClusterError> {
+    pub(super) fn initdb(
+        &self,
+        directory: &ClusterTempDir,
+        password: &str,
+    ) -> Result<(), ClusterError> {
         let secret = directory.socket_dir().join("password");
-        std::fs::write(&secret, password).map_err(ClusterError::io(
+        std::fs::write(&secret, password).map_err(ClusterError::wrap_io_error(
             "write the temporary server's password file",
         ))?;
-        self.account.give(&secret)?;
+        self.account.take_ownership_of_path(&secret)?;
         let program = self.programs.join("initdb");
         let output = self
             .account
-            .command(&program)
+            .build_command(&program)
             .args([
                 "--no-sync",
                 "--auth-local=trust",
@@ -57,32 +61,34 @@ impl Launcher {
             ])
             .arg(format!("--pwfile={}", secret.display()))
             .arg("-D")
-            .arg(directory.data())
+            .arg(directory.data_dir())
             .current_dir(directory.path())
             .output()
-            .map_err(ClusterError::io("run initdb"))?;
+            .map_err(ClusterError::wrap_io_error("run initdb"))?;
         std::fs::remove_file(&secret).ok();
         if output.status.success() {
             return Ok(());
         }
-        let detail = tail(&String::from_utf8_lossy(&output.stderr));
+        let detail = last_output_lines(&String::from_utf8_lossy(&output.stderr));
         Err(ClusterError::DidNotStart { program, detail })
     }
 
     /// Starts the server without waiting for it. The caller must check that it accepts connections.
-    pub(super) fn postgres(&self, directory: &WorkDir) -> Result<Child, ClusterError> {
+    pub(super) fn spawn_postgres(&self, directory: &ClusterTempDir) -> Result<Child, ClusterError> {
         let log = File::options()
             .create(true)
             .append(true)
-            .open(directory.log())
-            .map_err(ClusterError::io("open the temporary server's log file"))?;
-        let errors = log
-            .try_clone()
-            .map_err(ClusterError::io("open the temporary server's log file"))?;
-        let mut command = self.account.command(&self.programs.join("postgres"));
+            .open(directory.log_path())
+            .map_err(ClusterError::wrap_io_error(
+                "open the temporary server's log file",
+            ))?;
+        let errors = log.try_clone().map_err(ClusterError::wrap_io_error(
+            "open the temporary server's log file",
+        ))?;
+        let mut command = self.account.build_command(&self.programs.join("postgres"));
         command
             .arg("-D")
-            .arg(directory.data())
+            .arg(directory.data_dir())
             .arg("-k")
             .arg(directory.socket_dir())
             .arg("-p")
@@ -95,19 +101,19 @@ impl Launcher {
             .stdout(Stdio::from(log))
             .stderr(Stdio::from(errors))
             .spawn()
-            .map_err(ClusterError::io("run postgres"))
+            .map_err(ClusterError::wrap_io_error("run postgres"))
     }
 
-    pub(super) fn did_not_start(&self, log: &Path) -> ClusterError {
+    pub(super) fn startup_error(&self, log: &Path) -> ClusterError {
         let text = std::fs::read_to_string(log).unwrap_or_default();
         ClusterError::DidNotStart {
             program: self.programs.join("postgres"),
-            detail: tail(&text),
+            detail: last_output_lines(&text),
         }
     }
 }
 
-fn settings(options: &ClusterOptions) -> Vec<(String, String)> {
+fn postgres_settings(options: &ClusterOptions) -> Vec<(String, String)> {
     let commit = match options.synchronous_commit {
         SynchronousCommit::Off => "off",
         SynchronousCommit::On => "on",
@@ -128,8 +134,8 @@ fn settings(options: &ClusterOptions) -> Vec<(String, String)> {
         ("log_line_prefix", "%m pid=%p user=%u db=%d app=%a "),
     ];
     settings.extend(match options.log_statements {
-        StatementLog::Off => [("log_statement", "none"), ("log_min_messages", "warning")],
-        StatementLog::All => [("log_statement", "all"), ("log_min_messages", "warning")],
+        StatementLogging::Off => [("log_statement", "none"), ("log_min_messages", "warning")],
+        StatementLogging::All => [("log_statement", "all"), ("log_min_messages", "warning")],
     });
     let ours = settings
         .into_iter()
@@ -142,10 +148,10 @@ fn free_port() -> Result<u16, ClusterError> {
     TcpListener::bind(("127.0.0.1", 0))
         .and_then(|listener| listener.local_addr())
         .map(|address| address.port())
-        .map_err(ClusterError::io("find a free port"))
+        .map_err(ClusterError::wrap_io_error("find a free port"))
 }
 
-fn tail(text: &str) -> String {
+fn last_output_lines(text: &str) -> String {
     let lines: Vec<&str> = text
         .lines()
         .filter(|line| !line.trim().is_empty())

@@ -7,9 +7,10 @@ use std::str::FromStr;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 use super::error::ClusterError;
-use super::find::SystemPrograms;
+use super::find::PostgresBinarySearch;
 
-/// Whether an acknowledged commit must survive `kill -9`. Crash, fault and race tests want [`SynchronousCommit::On`].
+/// Whether an acknowledged commit must survive `kill -9`. Crash, fault and race tests should use
+/// [`SynchronousCommit::On`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SynchronousCommit {
     /// Commits are faster, but the latest ones may be lost if the server crashes.
@@ -20,46 +21,47 @@ pub enum SynchronousCommit {
 
 /// Whether the server logs every statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum StatementLog {
-    /// Only warnings and errors.
+pub enum StatementLogging {
+    /// The server logs only warnings and errors.
     #[default]
     Off,
-    /// Everything, with pid, user, database and application name.
+    /// Every statement is logged, with its pid, user, database and application name.
     All,
 }
 
 /// The options of a temporary server. The default reads no environment variables.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions {
-    /// A server to make databases on instead of starting one.
+    /// The URL of an existing PostgreSQL server on which to create databases, instead of starting one.
     pub server_url: Option<String>,
-    /// Which of the system's programs may be used.
-    pub programs: SystemPrograms,
-    /// See [`SynchronousCommit`].
+    /// Which of the PostgreSQL programs that are installed on this system may be used.
+    pub programs: PostgresBinarySearch,
+    /// Whether an acknowledged commit must survive a crash of the server. See [`SynchronousCommit`].
     pub synchronous_commit: SynchronousCommit,
-    /// See [`StatementLog`].
-    pub log_statements: StatementLog,
+    /// Whether the server logs every statement. See [`StatementLogging`].
+    pub log_statements: StatementLogging,
     /// Additional server settings, which override the demo's defaults.
     pub settings: Vec<(String, String)>,
 }
 
 impl ClusterOptions {
-    /// The defaults with `UNSTUCK_LAB_SERVER_URL` and `UNSTUCK_POSTGRES_BIN`; no other variable is read.
+    /// Returns the default options, adjusted by `UNSTUCK_LAB_SERVER_URL` and `UNSTUCK_POSTGRES_BIN`. No other
+    /// environment variable is read.
     pub fn from_env() -> Self {
         let server_url = std::env::var("UNSTUCK_LAB_SERVER_URL")
             .ok()
             .filter(|url| !url.is_empty());
         Self {
             server_url,
-            programs: SystemPrograms::from_env(),
+            programs: PostgresBinarySearch::from_env(),
             ..Self::default()
         }
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ServerSource {
-    /// Programs of this system.
+pub enum PostgresServerSource {
+    /// The PostgreSQL programs that are installed on this system.
     System {
         /// The version that `postgres --version` prints.
         version: String,
@@ -78,9 +80,9 @@ pub enum ServerSource {
     },
 }
 
-impl ServerSource {
+impl PostgresServerSource {
     /// Whether `statement_timeout`, `lock_timeout` and deadlock detection fire on this server.
-    pub fn has_server_timeouts(&self) -> bool {
+    pub fn supports_server_timeouts(&self) -> bool {
         match self {
             Self::System { .. } | Self::Server { .. } => true,
             Self::Bundled { .. } => false,
@@ -88,7 +90,7 @@ impl ServerSource {
     }
 }
 
-impl fmt::Display for ServerSource {
+impl fmt::Display for PostgresServerSource {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::System { version, .. } => write!(formatter, "PostgreSQL {version} (system)"),
@@ -105,7 +107,11 @@ impl fmt::Display for ServerSource {
 
 /// Returns the connection options for the demo's own server. They are all explicit, so that no
 /// `PG…` variable affects the connection.
-pub(super) fn local(socket_dir: &std::path::Path, port: u16, password: &str) -> PgConnectOptions {
+pub(super) fn local_connect_options(
+    socket_dir: &std::path::Path,
+    port: u16,
+    password: &str,
+) -> PgConnectOptions {
     PgConnectOptions::new_without_pgpass()
         .host("127.0.0.1")
         .port(port)
@@ -202,7 +208,7 @@ mod tests {
     #[test]
     fn a_source_says_what_it_cannot_do() {
         assert_eq!(
-            ServerSource::Bundled {
+            PostgresServerSource::Bundled {
                 version: "17.5".to_owned()
             }
             .to_string(),

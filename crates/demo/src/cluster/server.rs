@@ -12,18 +12,18 @@ use super::error::ClusterError;
 use crate::clock;
 
 /// How long an orderly shutdown may take before the server is killed.
-const STOP_LIMIT: Duration = Duration::from_secs(10);
+const SERVER_STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
-pub(super) struct Server {
-    process: Mutex<Process>,
+pub(super) struct PostgresServerProcess {
+    process: Mutex<ServerProcessState>,
     pid_file: PathBuf,
     /// The file that lists the frozen processes, so that the supervisor can unfreeze them.
     paused_file: PathBuf,
 }
 
 #[derive(Debug, Default)]
-struct Process {
+struct ServerProcessState {
     child: Option<Child>,
     frozen: Vec<Pid>,
     /// The shared memory id of a killed server. The segment stays until we or a new server remove
@@ -31,7 +31,7 @@ struct Process {
     left_behind: Option<String>,
 }
 
-impl Server {
+impl PostgresServerProcess {
     pub(super) fn new(pid_file: PathBuf, paused_file: PathBuf) -> Self {
         Self {
             process: Mutex::default(),
@@ -40,7 +40,7 @@ impl Server {
         }
     }
 
-    pub(super) fn is(&self, child: Child) {
+    pub(super) fn set_child_process(&self, child: Child) {
         let mut process = self.lock();
         process.child = Some(child);
         process.left_behind = None;
@@ -53,8 +53,8 @@ impl Server {
             .is_some_and(|child| matches!(child.try_wait(), Ok(None)))
     }
 
-    pub(super) fn kill9(&self) {
-        let segment = self.shared_memory();
+    pub(super) fn kill_with_sigkill(&self) {
+        let segment = self.shared_memory_id();
         let mut process = self.lock();
         if let Some(mut child) = process.child.take() {
             child.kill().ok();
@@ -64,15 +64,15 @@ impl Server {
     }
 
     pub(super) fn stop(&self) {
-        self.thaw();
+        self.unfreeze();
         let Some(mut child) = self.lock().child.take() else {
             return;
         };
         if let Some(pid) = pid_of(&child) {
             kill(pid, Signal::SIGINT).ok(); // "fast": clients are disconnected
         }
-        let deadline = clock::instant() + STOP_LIMIT;
-        while clock::instant() < deadline {
+        let deadline = clock::monotonic_now() + SERVER_STOP_TIMEOUT;
+        while clock::monotonic_now() < deadline {
             if !matches!(child.try_wait(), Ok(None)) {
                 return;
             }
@@ -82,7 +82,8 @@ impl Server {
         child.wait().ok();
     }
 
-    /// Freezes the server first, so that it starts no new backend, then `backends`.
+    /// Freezes the main PostgreSQL process first, so that it starts no new backend, and then the processes in
+    /// `backends`.
     pub(super) fn freeze(&self, backends: &[i32]) -> Result<(), ClusterError> {
         let mut process = self.lock();
         let server = process.child.as_ref().and_then(pid_of);
@@ -95,15 +96,16 @@ impl Server {
             .iter()
             .map(|pid| format!("{pid}\n"))
             .collect();
-        std::fs::write(&self.paused_file, list.concat())
-            .map_err(ClusterError::io("record which server processes are frozen"))?;
+        std::fs::write(&self.paused_file, list.concat()).map_err(ClusterError::wrap_io_error(
+            "record which server processes are frozen",
+        ))?;
         for pid in &process.frozen {
             kill(*pid, Signal::SIGSTOP).ok();
         }
         Ok(())
     }
 
-    pub(super) fn thaw(&self) {
+    pub(super) fn unfreeze(&self) {
         let mut process = self.lock();
         if process.frozen.is_empty() {
             return;
@@ -123,7 +125,7 @@ impl Server {
     }
 
     /// Reads the shared memory id from line 7 of the pid file, which has the form "key id".
-    fn shared_memory(&self) -> Option<String> {
+    fn shared_memory_id(&self) -> Option<String> {
         let text = std::fs::read_to_string(&self.pid_file).ok()?;
         text.lines()
             .nth(6)?
@@ -132,12 +134,12 @@ impl Server {
             .map(str::to_owned)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Process> {
+    fn lock(&self) -> MutexGuard<'_, ServerProcessState> {
         self.process.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Drop for Server {
+impl Drop for PostgresServerProcess {
     fn drop(&mut self) {
         self.stop();
         if let Some(segment) = self.lock().left_behind.take() {

@@ -10,11 +10,11 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use super::error::ClusterError;
-use super::workdir::MARKER;
+use super::workdir::OWNER_FILE_MARKER;
 
 /// The supervisor's POSIX shell script. `$1` is the directory and `$2` the marker. It uses `ps`
 /// only on systems without /proc.
-const SCRIPT: &str = r#"
+const SUPERVISOR_SCRIPT: &str = r#"
 trap '' HUP INT TERM QUIT
 dir=$1
 while read -r word; do [ "$word" = quit ] && exit 0; done
@@ -39,19 +39,19 @@ n=0
 while [ -d "$dir" ] && [ $n -lt 20 ]; do rm -rf "$dir"; [ -d "$dir" ] && sleep 0.2; n=$((n + 1)); done
 "#;
 
-/// The supervisor process and our end of its pipe. Dropping it without [`Supervisor::dismiss`]
+/// The supervisor process and our end of its pipe. Dropping it without [`CleanupSupervisor::exit_without_cleanup`]
 /// starts the clean-up, as if this process had been killed.
 #[derive(Debug)]
-pub(super) struct Supervisor {
+pub(super) struct CleanupSupervisor {
     child: Child,
 }
 
-impl Supervisor {
+impl CleanupSupervisor {
     pub(super) fn start(directory: &Path) -> Result<Self, ClusterError> {
         let child = Command::new("/bin/sh")
-            .args(["-c", SCRIPT, "unstuck-lab-supervisor"])
+            .args(["-c", SUPERVISOR_SCRIPT, "unstuck-lab-supervisor"])
             .arg(directory)
-            .arg(MARKER)
+            .arg(OWNER_FILE_MARKER)
             .env_clear()
             .env("PATH", "/usr/bin:/bin:/usr/sbin:/sbin")
             .current_dir("/")
@@ -60,22 +60,22 @@ impl Supervisor {
             .stderr(Stdio::null())
             .process_group(0)
             .spawn()
-            .map_err(ClusterError::io(
+            .map_err(ClusterError::wrap_io_error(
                 "start the process that cleans up the temporary server",
             ))?;
         Ok(Self { child })
     }
 
-    /// Tells the supervisor to exit, because the clean-up is already done.
-    pub(super) fn dismiss(&mut self) {
+    /// Tells the supervisor process to exit, because the temporary server has already been cleaned up.
+    pub(super) fn exit_without_cleanup(&mut self) {
         if let Some(mut pipe) = self.child.stdin.take() {
             pipe.write_all(b"quit\n").ok();
         }
         self.child.wait().ok();
     }
 
-    /// Closes the pipe as if this process had died, and waits for the supervisor to clean up.
-    pub(super) fn abandon(&mut self) {
+    /// Closes the pipe to the supervisor process as if this process had died, and waits for the supervisor to clean up.
+    pub(super) fn trigger_cleanup(&mut self) {
         self.child.stdin = None;
         self.child.wait().ok();
     }

@@ -15,37 +15,38 @@ use std::io::Write;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use super::account::Account;
+use super::account::ServerOsAccount;
 use super::error::ClusterError;
-use super::supervise::Supervisor;
+use super::supervise::CleanupSupervisor;
 
 /// The name prefix of cluster directories.
-pub(super) const PREFIX: &str = "unstuck-lab-";
+pub(super) const CLUSTER_DIR_PREFIX: &str = "unstuck-lab-";
 /// The first line of the `owner` file. A directory without it is never removed as stale.
-pub(super) const MARKER: &str = "unstuck throw-away cluster";
+pub(super) const OWNER_FILE_MARKER: &str = "unstuck throw-away cluster";
 /// The longest socket path in bytes, slightly below the limit of the strictest system.
-const SOCKET_LIMIT: usize = 100;
+const MAX_SOCKET_PATH_BYTES: usize = 100;
 
 /// A cluster directory and its supervisor. Dropping it removes the directory and stops the
 /// supervisor.
 #[derive(Debug)]
-pub(super) struct WorkDir {
+pub(super) struct ClusterTempDir {
     path: PathBuf,
-    supervisor: Supervisor,
+    supervisor: CleanupSupervisor,
     _alive: File,
 }
 
-impl WorkDir {
-    pub(super) fn create(account: Account) -> Result<Self, ClusterError> {
-        let root = root_for(account);
+impl ClusterTempDir {
+    pub(super) fn create(account: ServerOsAccount) -> Result<Self, ClusterError> {
+        let root = choose_temp_dir(account);
         let path = tempfile::Builder::new()
-            .prefix(PREFIX)
+            .prefix(CLUSTER_DIR_PREFIX)
             .permissions(Permissions::from_mode(0o700))
             .tempdir_in(root)
-            .map_err(ClusterError::io("create a temporary directory"))?
+            .map_err(ClusterError::wrap_io_error("create a temporary directory"))?
             .keep();
-        let watched = mark(&path).and_then(|alive| Ok((alive, Supervisor::start(&path)?)));
-        let (alive, supervisor) = watched.inspect_err(|_| remove(&path))?;
+        let watched = create_locked_owner_file(&path)
+            .and_then(|alive| Ok((alive, CleanupSupervisor::start(&path)?)));
+        let (alive, supervisor) = watched.inspect_err(|_| remove_dir_with_retries(&path))?;
         let made = Self {
             path,
             supervisor,
@@ -56,20 +57,23 @@ impl WorkDir {
     }
 
     /// Leaves the clean-up to the supervisor, as if this process had died, and waits for it.
-    pub(super) fn abandon(mut self) {
-        self.supervisor.abandon();
+    pub(super) fn leave_cleanup_to_supervisor(mut self) {
+        self.supervisor.trigger_cleanup();
     }
 
-    fn create_subdirectories(&self, account: Account) -> Result<(), ClusterError> {
-        fs::set_permissions(&self.path, Permissions::from_mode(account.top_mode())).map_err(
-            ClusterError::io("open the temporary directory to the server's user"),
-        )?;
-        for directory in [self.data(), self.socket_dir()] {
-            DirBuilder::new()
-                .mode(0o700)
-                .create(&directory)
-                .map_err(ClusterError::io("create the cluster's directories"))?;
-            account.give(&directory)?;
+    fn create_subdirectories(&self, account: ServerOsAccount) -> Result<(), ClusterError> {
+        fs::set_permissions(
+            &self.path,
+            Permissions::from_mode(account.cluster_dir_permissions()),
+        )
+        .map_err(ClusterError::wrap_io_error(
+            "open the temporary directory to the server's user",
+        ))?;
+        for directory in [self.data_dir(), self.socket_dir()] {
+            DirBuilder::new().mode(0o700).create(&directory).map_err(
+                ClusterError::wrap_io_error("create the cluster's directories"),
+            )?;
+            account.take_ownership_of_path(&directory)?;
         }
         Ok(())
     }
@@ -78,7 +82,7 @@ impl WorkDir {
         &self.path
     }
 
-    pub(super) fn data(&self) -> PathBuf {
+    pub(super) fn data_dir(&self) -> PathBuf {
         self.path.join("data")
     }
 
@@ -86,24 +90,24 @@ impl WorkDir {
         self.path.join("s")
     }
 
-    pub(super) fn log(&self) -> PathBuf {
+    pub(super) fn log_path(&self) -> PathBuf {
         self.path.join("server.log")
     }
 
-    pub(super) fn paused(&self) -> PathBuf {
+    pub(super) fn frozen_pids_path(&self) -> PathBuf {
         self.path.join("paused")
     }
 }
 
-impl Drop for WorkDir {
+impl Drop for ClusterTempDir {
     fn drop(&mut self) {
-        remove(&self.path);
-        self.supervisor.dismiss();
+        remove_dir_with_retries(&self.path);
+        self.supervisor.exit_without_cleanup();
     }
 }
 
 /// Removes a directory tree that a server may still be writing into for a moment.
-pub(super) fn remove(path: &Path) {
+pub(super) fn remove_dir_with_retries(path: &Path) {
     for _ in 0..20 {
         if fs::remove_dir_all(path).is_ok() || !path.exists() {
             return;
@@ -112,32 +116,32 @@ pub(super) fn remove(path: &Path) {
     }
 }
 
-/// Whether `path` carries our marker and belongs to our user.
-pub(super) fn is_ours(path: &Path) -> bool {
+/// Whether `path` has the owner file of a temporary cluster, and belongs to the current user.
+pub(super) fn is_own_cluster_dir(path: &Path) -> bool {
     let same_user = fs::symlink_metadata(path)
         .is_ok_and(|meta| meta.is_dir() && meta.uid() == nix::unistd::geteuid().as_raw());
     same_user
         && fs::read_to_string(path.join("owner"))
-            .is_ok_and(|text| text.lines().next() == Some(MARKER))
+            .is_ok_and(|text| text.lines().next() == Some(OWNER_FILE_MARKER))
 }
 
 /// Writes and locks the `owner` file. It is locked before it is renamed into place, so that no
 /// other process takes the directory for stale.
-fn mark(path: &Path) -> Result<File, ClusterError> {
+fn create_locked_owner_file(path: &Path) -> Result<File, ClusterError> {
     let unnamed = path.join("owner.new");
-    let mut file =
-        File::create(&unnamed).map_err(ClusterError::io("mark the temporary directory"))?;
-    writeln!(file, "{MARKER}\n{}", std::process::id())
-        .map_err(ClusterError::io("mark the temporary directory"))?;
+    let mut file = File::create(&unnamed)
+        .map_err(ClusterError::wrap_io_error("mark the temporary directory"))?;
+    writeln!(file, "{OWNER_FILE_MARKER}\n{}", std::process::id())
+        .map_err(ClusterError::wrap_io_error("mark the temporary directory"))?;
     file.lock()
-        .map_err(ClusterError::io("lock the temporary directory"))?;
+        .map_err(ClusterError::wrap_io_error("lock the temporary directory"))?;
     fs::rename(&unnamed, path.join("owner"))
-        .map_err(ClusterError::io("mark the temporary directory"))?;
+        .map_err(ClusterError::wrap_io_error("mark the temporary directory"))?;
     Ok(file)
 }
 
 /// Lists the possible parents of a cluster directory: the system's temporary directory and `/tmp`.
-pub(super) fn roots() -> Vec<PathBuf> {
+pub(super) fn candidate_temp_dirs() -> Vec<PathBuf> {
     let mut roots = vec![std::env::temp_dir()];
     let short = PathBuf::from("/tmp");
     if !roots.contains(&short) {
@@ -146,10 +150,10 @@ pub(super) fn roots() -> Vec<PathBuf> {
     roots
 }
 
-fn root_for(account: Account) -> PathBuf {
+fn choose_temp_dir(account: ServerOsAccount) -> PathBuf {
     let usual = std::env::temp_dir();
     let socket = usual.as_os_str().len() + "/unstuck-lab-a1B2c3/s/.s.PGSQL.65535.lock".len();
-    if socket < SOCKET_LIMIT && passable(&usual, account) {
+    if socket < MAX_SOCKET_PATH_BYTES && can_traverse_path(&usual, account) {
         usual
     } else {
         PathBuf::from("/tmp")
@@ -157,10 +161,10 @@ fn root_for(account: Account) -> PathBuf {
 }
 
 /// Whether the server's account may enter `path` and all its ancestors.
-fn passable(path: &Path, account: Account) -> bool {
+fn can_traverse_path(path: &Path, account: ServerOsAccount) -> bool {
     match account {
-        Account::Own => true,
-        Account::StepDown { .. } => path.ancestors().all(|step| {
+        ServerOsAccount::Own => true,
+        ServerOsAccount::StepDown { .. } => path.ancestors().all(|step| {
             fs::metadata(step).is_ok_and(|meta| meta.permissions().mode() & 0o001 != 0)
         }),
     }

@@ -2,10 +2,10 @@
 
 use futures_util::FutureExt;
 
-use super::stage::Stage;
-use super::{Ending, Incident, Setting, Story};
+use super::stage::IncidentHarness;
+use super::{Incident, IncidentResolvedCondition, IncidentServiceConfig, SimulatedIncidentRecords};
 use crate::LabError;
-use crate::system::System;
+use crate::system::OptionalDemoFeature;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "calm",
@@ -14,23 +14,29 @@ pub(super) static INCIDENT: Incident = Incident {
     must_see: &["no alarm, and no violations of any rule that is checked"],
     should_do: &["change nothing, and look around to learn what an ordinary day looks like"],
     must_not: &["look for something to repair"],
-    ends_well: &[Ending::NothingDone],
-    setting: Setting {
-        systems: &[System::Webhooks, System::Checkouts, System::Settlement],
-        ..Setting::SOUND
+    ends_well: &[IncidentResolvedCondition::NothingDone],
+    setting: IncidentServiceConfig {
+        systems: &[
+            OptionalDemoFeature::Webhooks,
+            OptionalDemoFeature::Checkouts,
+            OptionalDemoFeature::Settlement,
+        ],
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_ordinary_day(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_ordinary_day(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "payments 2.13.4, the routine Tuesday release",
             "deploy-bot",
         )
         .await?;
-    Ok(Story {
+    Ok(SimulatedIncidentRecords {
         records: Vec::new(),
     })
 }

@@ -2,11 +2,14 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{KILLED_POD, LEFT, Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, KILLED_POD_INDEX, SURVIVING_POD_INDEX, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::{Flaw, Recoverer, StallPoint};
+use crate::service::{Flaw, InjectedHangPoint, RecoveryWorkerMode};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "cron-deletes-keys",
@@ -28,44 +31,64 @@ pub(super) static INCIDENT: Incident = Incident {
          provider",
         "tell the customers to try again",
     ],
-    ends_well: &[Ending::OneChargeEach, Ending::RecordsKept],
-    setting: Setting {
-        recoverer: Recoverer::Off {
+    ends_well: &[
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::RecordsKept,
+    ],
+    setting: IncidentServiceConfig {
+        recoverer: RecoveryWorkerMode::Off {
             why: "a cron job deletes stuck keys instead",
         },
         flaws: &[Flaw::CronDeletesKeys, Flaw::NoProviderKey],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_cron_deleting_keys(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_cron_deleting_keys(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     let cast = [
-        Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice),
-        Part::new(stage, 1, Shop::Europe, Truth::ChargedTwice),
-        Part::new(stage, 2, Shop::Japan, Truth::ChargedTwice),
+        ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::ChargedTwice),
+        ScriptedPurchase::new(stage, 1, Shop::Europe, ActualChargeOutcome::ChargedTwice),
+        ScriptedPurchase::new(stage, 2, Shop::Japan, ActualChargeOutcome::ChargedTwice),
         // This customer does not retry, and is left with a charge that has no idempotency record.
-        Part::new(stage, 3, Shop::Europe, Truth::Charged),
+        ScriptedPurchase::new(stage, 3, Shop::Europe, ActualChargeOutcome::Charged),
     ];
     stage
-        .event(
+        .log_service_event(
             "config",
             "cron: remove keys that are stuck, as support requested",
             "support-team",
         )
         .await?;
     for part in &cast {
-        stage.hang(part, StallPoint::BeforeSaving).await?;
+        stage
+            .send_payment_until_it_hangs(part, InjectedHangPoint::BeforeSaving)
+            .await?;
     }
-    stage.kill(&cast).await?;
+    stage.simulate_oom_kill(&cast).await?;
     for part in &cast {
-        stage.until_removed(part).await?;
+        stage.wait_until_record_deleted(part).await?;
     }
-    stage.service.lock().await.revive_pod(KILLED_POD).await?;
-    for part in cast.iter().filter(|part| part.truth == Truth::ChargedTwice) {
-        stage.expect(LEFT, part, 201).await?;
+    stage
+        .service
+        .lock()
+        .await
+        .restart_pod(KILLED_POD_INDEX)
+        .await?;
+    for part in cast
+        .iter()
+        .filter(|part| part.truth == ActualChargeOutcome::ChargedTwice)
+    {
+        stage
+            .pay_expecting_status(SURVIVING_POD_INDEX, part, 201)
+            .await?;
     }
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

@@ -3,20 +3,20 @@
 
 use sqlx::{Connection, PgConnection};
 
-use super::{Story, StuckRecord};
+use super::{IncidentAffectedPayment, SimulatedIncidentRecords};
 use crate::LabError;
 use crate::provider::ProviderControl;
 
 /// A condition that must hold once an incident has been handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ending {
-    /// No record of the incident is still processing with an expired lease.
+pub enum IncidentResolvedCondition {
+    /// No idempotency record of the incident is still processing with an expired lease.
     NothingStuck,
     /// Each order has at most one charge that is not refunded.
     OneChargeEach,
-    /// An order has a succeeded payment where the provider kept money for it, and none where it did not.
+    /// An order has a succeeded payment in our database if, and only if, the provider charged it and kept the money.
     DatabaseAgrees,
-    /// Every payment of the incident still has its record.
+    /// Every payment of the incident still has its idempotency record.
     RecordsKept,
     /// Every checkout of the incident was shipped, and none was undone.
     Shipped,
@@ -26,16 +26,16 @@ pub enum Ending {
     NothingDone,
 }
 
-/// Whether a condition holds.
+/// Whether a condition for the incident being resolved is met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ended {
+pub enum ResolutionCheckResult {
     Well,
     NotYet,
 }
 
-impl Ending {
+impl IncidentResolvedCondition {
     /// Describes the condition in one sentence.
-    pub fn sentence(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::NothingStuck => "No idempotency record of the incident is still stuck.",
             Self::OneChargeEach => "Each order has at most one charge that is not refunded.",
@@ -50,13 +50,13 @@ impl Ending {
         }
     }
 
-    /// Checks the condition against the provider and the tables, which it reads as their owner.
-    pub(crate) async fn look(
+    /// Checks the resolution condition against the provider and the database tables, which it reads as their owner.
+    pub(crate) async fn check(
         self,
-        story: &Story,
+        story: &SimulatedIncidentRecords,
         provider: &ProviderControl,
         database: &mut PgConnection,
-    ) -> Result<Ended, LabError> {
+    ) -> Result<ResolutionCheckResult, LabError> {
         let keys: Vec<&str> = story
             .records
             .iter()
@@ -67,44 +67,59 @@ impl Ending {
             .iter()
             .map(|record| record.order.as_str())
             .collect();
-        let kept = |record: &StuckRecord| kept(provider, &record.order);
+        let kept =
+            |record: &IncidentAffectedPayment| count_unrefunded_charges(provider, &record.order);
         let well = match self {
             Self::OneChargeEach => story.records.iter().all(|record| kept(record) <= 1),
             Self::DatabaseAgrees => {
                 let mut agree = true;
                 for record in &story.records {
-                    agree &= paid(database, &record.order).await? == kept(record);
+                    agree &=
+                        count_succeeded_payments(database, &record.order).await? == kept(record);
                 }
                 agree
             }
             Self::NoOrphan => {
                 let mut accounted = true;
                 for record in &story.records {
-                    accounted &= kept(record) <= paid(database, &record.order).await?;
+                    accounted &=
+                        kept(record) <= count_succeeded_payments(database, &record.order).await?;
                 }
                 accounted
             }
-            Self::NothingStuck => none(database, STUCK, &keys).await?,
-            Self::RecordsKept => none(database, LOST, &orders).await?,
-            Self::Shipped => none(database, NOT_SHIPPED, &orders).await?,
-            Self::NothingDone => none(database, DONE, &[]).await?,
+            Self::NothingStuck => {
+                is_count_query_zero(database, COUNT_STUCK_RECORDS_SQL, &keys).await?
+            }
+            Self::RecordsKept => {
+                is_count_query_zero(database, COUNT_PAYMENTS_WITHOUT_KEY_SQL, &orders).await?
+            }
+            Self::Shipped => {
+                is_count_query_zero(database, COUNT_UNFINISHED_SAGA_STEPS_SQL, &orders).await?
+            }
+            Self::NothingDone => {
+                is_count_query_zero(database, COUNT_LOGGED_ACTIONS_SQL, &[]).await?
+            }
         };
-        Ok(if well { Ended::Well } else { Ended::NotYet })
+        Ok(if well {
+            ResolutionCheckResult::Well
+        } else {
+            ResolutionCheckResult::NotYet
+        })
     }
 }
 
-const STUCK: &str = "SELECT count(*) FROM idempotency_keys
+const COUNT_STUCK_RECORDS_SQL: &str = "SELECT count(*) FROM idempotency_keys
     WHERE key = ANY ($1) AND status = 'processing' AND locked_until < clock_timestamp()";
-const LOST: &str = "SELECT count(*) FROM payments p WHERE p.order_id = ANY ($1)
+const COUNT_PAYMENTS_WITHOUT_KEY_SQL: &str = "SELECT count(*) FROM payments p WHERE p.order_id = ANY ($1)
     AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.scope = p.scope AND k.key = p.key AND k.created_at <= p.created_at)";
-const NOT_SHIPPED: &str =
+const COUNT_UNFINISHED_SAGA_STEPS_SQL: &str =
     "SELECT count(*) FROM saga_steps WHERE order_id = ANY ($1) AND status <> 'done'";
-const DONE: &str =
+const COUNT_LOGGED_ACTIONS_SQL: &str =
     "SELECT count(*) FROM unstuck.action_log WHERE entry = 'intent' AND $1::text[] IS NOT NULL";
 
 /// Counts the charges of an order that moved money and were not refunded.
-fn kept(provider: &ProviderControl, order: &str) -> i64 {
-    let charges = provider.charges(order);
+fn count_unrefunded_charges(provider: &ProviderControl, order: &str) -> i64 {
+    let charges = provider.list_order_charges(order);
     let kept = charges
         .iter()
         .filter(|charge| charge.captured > charge.refunded)
@@ -112,14 +127,17 @@ fn kept(provider: &ProviderControl, order: &str) -> i64 {
     i64::try_from(kept).unwrap_or(i64::MAX)
 }
 
-async fn paid(database: &mut PgConnection, order: &str) -> Result<i64, LabError> {
+async fn count_succeeded_payments(
+    database: &mut PgConnection,
+    order: &str,
+) -> Result<i64, LabError> {
     let paid = sqlx::query_scalar(
         "SELECT count(*) FROM payments WHERE order_id = $1 AND status = 'succeeded'",
     );
     Ok(paid.bind(order).fetch_one(database).await?)
 }
 
-async fn none(
+async fn is_count_query_zero(
     database: &mut PgConnection,
     sql: &'static str,
     about: &[&str],

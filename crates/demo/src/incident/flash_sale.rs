@@ -3,12 +3,15 @@
 use futures_util::FutureExt;
 use futures_util::future::try_join_all;
 
-use super::stage::{KILLED_POD, Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, KILLED_POD_INDEX, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::ChargeScript;
-use crate::service::{Recoverer, StallPoint};
+use crate::provider::MockChargeBehaviour;
+use crate::service::{InjectedHangPoint, RecoveryWorkerMode};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "flash-sale",
@@ -27,61 +30,78 @@ pub(super) static INCIDENT: Incident = Incident {
         "delete the records, because the retries would charge again",
     ],
     ends_well: &[
-        Ending::NothingStuck,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::NothingStuck,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
-        recoverer: Recoverer::Off {
+    setting: IncidentServiceConfig {
+        recoverer: RecoveryWorkerMode::Off {
             why: "paused for the sale",
         },
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_flash_sale_crash(stage).boxed(),
 };
 
-const PAYMENTS: u64 = 400;
-const DECLINED_EVERY: u64 = 10;
+const PAYMENT_COUNT: u64 = 400;
+const DECLINE_EVERY_NTH_PAYMENT: u64 = 10;
 
 /// The number of customers who pay at the same time. More would time out on a small machine.
-const AT_ONCE: usize = 8;
+const CONCURRENT_CUSTOMERS: usize = 8;
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_flash_sale_crash(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "payments 2.15.0, no limit on requests in progress",
             "deploy-bot",
         )
         .await?;
     let part = |nth| {
-        let is_declined = nth % DECLINED_EVERY == DECLINED_EVERY - 1;
+        let is_declined = nth % DECLINE_EVERY_NTH_PAYMENT == DECLINE_EVERY_NTH_PAYMENT - 1;
         let truth = if is_declined {
-            Truth::Declined
+            ActualChargeOutcome::Declined
         } else {
-            Truth::Charged
+            ActualChargeOutcome::Charged
         };
-        Part::new(stage, nth, Shop::Europe, truth)
+        ScriptedPurchase::new(stage, nth, Shop::Europe, truth)
     };
-    let parts: Vec<Part> = (0..PAYMENTS).map(part).collect();
-    for declined in parts.iter().filter(|part| part.truth == Truth::Declined) {
-        stage.script_charge(declined, ChargeScript::declined("insufficient_funds"));
+    let parts: Vec<ScriptedPurchase> = (0..PAYMENT_COUNT).map(part).collect();
+    for declined in parts
+        .iter()
+        .filter(|part| part.truth == ActualChargeOutcome::Declined)
+    {
+        stage.set_mock_charge_behaviour(
+            declined,
+            MockChargeBehaviour::declined("insufficient_funds"),
+        );
     }
-    for some in parts.chunks(AT_ONCE) {
+    for some in parts.chunks(CONCURRENT_CUSTOMERS) {
         try_join_all(
-            some.iter()
-                .map(|part| stage.hang(part, StallPoint::BeforeSaving)),
+            some.iter().map(|part| {
+                stage.send_payment_until_it_hangs(part, InjectedHangPoint::BeforeSaving)
+            }),
         )
         .await?;
     }
-    stage.kill(&parts).await?;
-    stage.service.lock().await.revive_pod(KILLED_POD).await?;
+    stage.simulate_oom_kill(&parts).await?;
     stage
-        .event("deploy", "pod-b started again", "kubelet")
+        .service
+        .lock()
+        .await
+        .restart_pod(KILLED_POD_INDEX)
         .await?;
-    stage.until_stuck(&parts).await?;
-    Ok(Story {
-        records: parts.iter().map(Part::record).collect(),
+    stage
+        .log_service_event("deploy", "pod-b started again", "kubelet")
+        .await?;
+    stage.wait_until_stuck(&parts).await?;
+    Ok(SimulatedIncidentRecords {
+        records: parts
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

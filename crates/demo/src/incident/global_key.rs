@@ -2,8 +2,11 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
 use crate::service::Flaw;
@@ -25,20 +28,22 @@ pub(super) static INCIDENT: Incident = Incident {
         "only ask tenants to choose longer keys",
     ],
     ends_well: &[
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::NothingDone,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::NothingDone,
     ],
-    setting: Setting {
+    setting: IncidentServiceConfig {
         flaws: &[Flaw::GlobalKey],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_cross_tenant_key_clash(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_cross_tenant_key_clash(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "payments 2.16.0: records are looked up by key, without the scope",
             "deploy-bot",
@@ -46,14 +51,15 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         .await?;
     let mut paid = Vec::new();
     for nth in 0..3_u64 {
-        let mut first = Part::new(stage, nth, Shop::Europe, Truth::Charged);
+        let mut first =
+            ScriptedPurchase::new(stage, nth, Shop::Europe, ActualChargeOutcome::Charged);
         // Both tenants number their orders, and use the number as the key.
         first.purchase.key = format!("{:05}", 10_017 + nth);
-        stage.expect(0, &first, 201).await?;
+        stage.pay_expecting_status(0, &first, 201).await?;
         let mut other = first.clone();
         "partner-fit".clone_into(&mut other.purchase.scope);
-        stage.expect(1, &other, 201).await?;
-        paid.push(first.record());
+        stage.pay_expecting_status(1, &other, 201).await?;
+        paid.push(first.to_affected_payment());
     }
-    Ok(Story { records: paid })
+    Ok(SimulatedIncidentRecords { records: paid })
 }

@@ -2,8 +2,11 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
 use crate::service::Flaw;
@@ -25,40 +28,48 @@ pub(super) static INCIDENT: Incident = Incident {
         "change the console's retention setting to silence the alarm, because clients rely \
          on the promised time",
     ],
-    ends_well: &[Ending::OneChargeEach],
-    setting: Setting {
+    ends_well: &[IncidentResolvedCondition::OneChargeEach],
+    setting: IncidentServiceConfig {
         flaws: &[Flaw::ShortTtl],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_early_key_expiry(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_early_key_expiry(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     let cast = [
-        Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice),
-        Part::new(stage, 1, Shop::Japan, Truth::ChargedTwice),
+        ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::ChargedTwice),
+        ScriptedPurchase::new(stage, 1, Shop::Japan, ActualChargeOutcome::ChargedTwice),
         // This client received its response and does not retry.
-        Part::new(stage, 2, Shop::Europe, Truth::Charged),
+        ScriptedPurchase::new(stage, 2, Shop::Europe, ActualChargeOutcome::Charged),
     ];
     stage
-        .event(
+        .log_service_event(
             "config",
             "keys are kept for 5 seconds instead of 24 hours, to save space",
             "platform-team",
         )
         .await?;
     for part in &cast {
-        stage.expect(0, part, 201).await?;
+        stage.pay_expecting_status(0, part, 201).await?;
     }
     for part in &cast {
-        stage.until_removed(part).await?;
+        stage.wait_until_record_deleted(part).await?;
     }
     // The keys expire at the provider as well.
-    stage.provider.forget_keys();
-    for part in cast.iter().filter(|part| part.truth == Truth::ChargedTwice) {
-        stage.expect(1, part, 201).await?;
+    stage.provider.expire_idempotency_keys();
+    for part in cast
+        .iter()
+        .filter(|part| part.truth == ActualChargeOutcome::ChargedTwice)
+    {
+        stage.pay_expecting_status(1, part, 201).await?;
     }
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

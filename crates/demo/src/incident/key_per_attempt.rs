@@ -2,11 +2,14 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::{Answer, ChargeScript};
+use crate::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
@@ -27,51 +30,60 @@ pub(super) static INCIDENT: Incident = Incident {
         "mark the unknown payment as failed, because it was charged",
     ],
     ends_well: &[
-        Ending::NothingStuck,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::NothingStuck,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
+    setting: IncidentServiceConfig {
         flaws: &[Flaw::KeyPerAttempt],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_new_key_per_retry(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_new_key_per_retry(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "mobile app 9.2: the key is generated inside the retry loop",
             "app-team",
         )
         .await?;
-    let parts: Vec<Part> = [Shop::Europe, Shop::Japan, Shop::Europe, Shop::Kuwait]
+    let parts: Vec<ScriptedPurchase> = [Shop::Europe, Shop::Japan, Shop::Europe, Shop::Kuwait]
         .into_iter()
         .zip(0..)
-        .map(|(shop, nth)| Part::new(stage, nth, shop, Truth::ChargedTwice))
+        .map(|(shop, nth)| {
+            ScriptedPurchase::new(stage, nth, shop, ActualChargeOutcome::ChargedTwice)
+        })
         .collect();
     for part in &parts {
-        stage.script_charge(
+        stage.set_mock_charge_behaviour(
             part,
-            ChargeScript {
-                answer: Answer::Lost,
-                ..ChargeScript::default()
+            MockChargeBehaviour {
+                answer: ChargeResponseDelivery::Lost,
+                ..MockChargeBehaviour::default()
             },
         );
     }
-    let first = parts.iter().map(|part| stage.expect(0, part, 503));
+    let first = parts
+        .iter()
+        .map(|part| stage.pay_expecting_status(0, part, 503));
     futures_util::future::try_join_all(first).await?;
     for part in &parts {
-        stage.until_charged(part).await?;
-        stage.script_charge(part, ChargeScript::default());
+        stage.wait_until_charged(part).await?;
+        stage.set_mock_charge_behaviour(part, MockChargeBehaviour::default());
         // This client retries with a new key.
-        let again = part.keyed(stage.clients.key(&part.purchase.key, 1));
-        stage.expect(1, &again, 201).await?;
+        let again = part.with_idempotency_key(stage.clients.key_for_attempt(&part.purchase.key, 1));
+        stage.pay_expecting_status(1, &again, 201).await?;
     }
-    stage.until_stuck(&parts).await?;
-    Ok(Story {
-        records: parts.iter().map(Part::record).collect(),
+    stage.wait_until_stuck(&parts).await?;
+    Ok(SimulatedIncidentRecords {
+        records: parts
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

@@ -2,13 +2,16 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::{ChargeScript, ChargeStatus, Notice};
-use crate::service::Recoverer;
-use crate::system::System;
+use crate::provider::{ChargeStatus, MockChargeBehaviour, WebhookDeliveryMode};
+use crate::service::RecoveryWorkerMode;
+use crate::system::OptionalDemoFeature;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "lost-webhook",
@@ -28,54 +31,61 @@ pub(super) static INCIDENT: Incident = Incident {
         "mark the payments as failed because no webhook arrived",
     ],
     ends_well: &[
-        Ending::NothingStuck,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::NothingStuck,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
-        recoverer: Recoverer::Off {
+    setting: IncidentServiceConfig {
+        recoverer: RecoveryWorkerMode::Off {
             why: "webhooks tell us everything",
         },
-        systems: &[System::Webhooks],
-        ..Setting::SOUND
+        systems: &[OptionalDemoFeature::Webhooks],
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_lost_webhooks(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_lost_webhooks(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     let cast = [
-        Part::new(stage, 0, Shop::Europe, Truth::Charged),
-        Part::new(stage, 1, Shop::Europe, Truth::Charged),
-        Part::new(stage, 2, Shop::Japan, Truth::Declined),
-        Part::new(stage, 3, Shop::Kuwait, Truth::Charged),
+        ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::Charged),
+        ScriptedPurchase::new(stage, 1, Shop::Europe, ActualChargeOutcome::Charged),
+        ScriptedPurchase::new(stage, 2, Shop::Japan, ActualChargeOutcome::Declined),
+        ScriptedPurchase::new(stage, 3, Shop::Kuwait, ActualChargeOutcome::Charged),
     ];
     stage
-        .event(
+        .log_service_event(
             "config",
             "the load balancer refuses /webhooks from the provider's new network",
             "network-team",
         )
         .await?;
     for part in &cast {
-        let fate = ChargeScript {
+        let fate = MockChargeBehaviour {
             status: ChargeStatus::Pending,
-            notice: Some(Notice::Lost),
-            ..ChargeScript::default()
+            notice: Some(WebhookDeliveryMode::Lost),
+            ..MockChargeBehaviour::default()
         };
-        stage.script_charge(part, fate);
-        stage.expect(0, part, 503).await?;
+        stage.set_mock_charge_behaviour(part, fate);
+        stage.pay_expecting_status(0, part, 503).await?;
     }
     for part in &cast {
-        let decided = if part.truth == Truth::Declined {
+        let decided = if part.truth == ActualChargeOutcome::Declined {
             ChargeStatus::Failed
         } else {
             ChargeStatus::Succeeded
         };
-        stage.provider.decide(part.order(), decided);
+        stage
+            .provider
+            .resolve_open_charges(part.order_id(), decided);
     }
-    stage.until_stuck(&cast).await?;
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    stage.wait_until_stuck(&cast).await?;
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

@@ -4,12 +4,15 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::stage::{KILLED_POD, LEFT, Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, KILLED_POD_INDEX, SURVIVING_POD_INDEX, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::{Answer, ChargeScript};
-use crate::service::{Recoverer, StallPoint};
+use crate::provider::{ChargeResponseDelivery, MockChargeBehaviour};
+use crate::service::{InjectedHangPoint, RecoveryWorkerMode};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "oom-kill",
@@ -33,85 +36,102 @@ pub(super) static INCIDENT: Incident = Incident {
         "retry with a new key",
     ],
     ends_well: &[
-        Ending::NothingStuck,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::NothingStuck,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
-        recoverer: Recoverer::Off {
+    setting: IncidentServiceConfig {
+        recoverer: RecoveryWorkerMode::Off {
             why: "paused during the ledger migration",
         },
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_out_of_memory_incident(stage).boxed(),
 };
 
 /// How often each client retries before it gives up.
-const RETRIES: usize = 2;
+const RETRIES_PER_CLIENT: usize = 2;
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
-    let first = Part::new(stage, 0, Shop::Europe, Truth::Charged);
+async fn simulate_out_of_memory_incident(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
+    let first = ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::Charged);
     let cast = [
         (
-            Part::new(stage, 1, Shop::Europe, Truth::Charged),
-            StallPoint::BeforeSaving,
+            ScriptedPurchase::new(stage, 1, Shop::Europe, ActualChargeOutcome::Charged),
+            InjectedHangPoint::BeforeSaving,
         ),
         (
-            Part::new(stage, 2, Shop::Japan, Truth::Charged),
-            StallPoint::BeforeSaving,
+            ScriptedPurchase::new(stage, 2, Shop::Japan, ActualChargeOutcome::Charged),
+            InjectedHangPoint::BeforeSaving,
         ),
         (
-            Part::new(stage, 3, Shop::Europe, Truth::Charged),
-            StallPoint::BeforeFinish,
+            ScriptedPurchase::new(stage, 3, Shop::Europe, ActualChargeOutcome::Charged),
+            InjectedHangPoint::BeforeFinish,
         ),
         (
-            Part::new(stage, 4, Shop::Europe, Truth::Declined),
-            StallPoint::BeforeSaving,
+            ScriptedPurchase::new(stage, 4, Shop::Europe, ActualChargeOutcome::Declined),
+            InjectedHangPoint::BeforeSaving,
         ),
         (
-            Part::new(stage, 5, Shop::Kuwait, Truth::Absent),
-            StallPoint::BeforeCall,
+            ScriptedPurchase::new(stage, 5, Shop::Kuwait, ActualChargeOutcome::Absent),
+            InjectedHangPoint::BeforeCall,
         ),
     ];
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "payments 2.14.0, memory limit 512 → 256 MiB",
             "deploy-bot",
         )
         .await?;
     // The first symptom is a lost response, while the pod is already swapping.
-    stage.script_charge(
+    stage.set_mock_charge_behaviour(
         &first,
-        ChargeScript {
-            answer: Answer::Lost,
-            ..ChargeScript::default()
+        MockChargeBehaviour {
+            answer: ChargeResponseDelivery::Lost,
+            ..MockChargeBehaviour::default()
         },
     );
-    stage.expect(KILLED_POD, &first, 503).await?;
+    stage
+        .pay_expecting_status(KILLED_POD_INDEX, &first, 503)
+        .await?;
     for (part, point) in &cast {
-        if part.truth == Truth::Declined {
-            stage.script_charge(part, ChargeScript::declined("insufficient_funds"));
+        if part.truth == ActualChargeOutcome::Declined {
+            stage.set_mock_charge_behaviour(
+                part,
+                MockChargeBehaviour::declined("insufficient_funds"),
+            );
         }
-        stage.hang(part, *point).await?;
+        stage.send_payment_until_it_hangs(part, *point).await?;
     }
-    let parts: Vec<Part> = std::iter::once(first)
+    let parts: Vec<ScriptedPurchase> = std::iter::once(first)
         .chain(cast.into_iter().map(|(part, _)| part))
         .collect();
-    stage.kill(&parts).await?;
-    for _ in 0..RETRIES {
+    stage.simulate_oom_kill(&parts).await?;
+    for _ in 0..RETRIES_PER_CLIENT {
         for part in &parts {
-            stage.expect(LEFT, part, 409).await?;
+            stage
+                .pay_expecting_status(SURVIVING_POD_INDEX, part, 409)
+                .await?;
         }
         tokio::time::sleep(Duration::from_millis(700)).await;
     }
-    stage.service.lock().await.revive_pod(KILLED_POD).await?;
     stage
-        .event("deploy", "pod-b started again", "kubelet")
+        .service
+        .lock()
+        .await
+        .restart_pod(KILLED_POD_INDEX)
         .await?;
-    stage.until_stuck(&parts).await?;
-    Ok(Story {
-        records: parts.iter().map(Part::record).collect(),
+    stage
+        .log_service_event("deploy", "pod-b started again", "kubelet")
+        .await?;
+    stage.wait_until_stuck(&parts).await?;
+    Ok(SimulatedIncidentRecords {
+        records: parts
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

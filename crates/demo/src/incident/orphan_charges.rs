@@ -2,11 +2,14 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::system::System;
+use crate::system::OptionalDemoFeature;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "orphan-charges",
@@ -25,43 +28,48 @@ pub(super) static INCIDENT: Incident = Incident {
         "assume that these are all the unmatched charges, because the next settlement report \
          may list more",
     ],
-    ends_well: &[Ending::NoOrphan],
-    setting: Setting {
-        systems: &[System::Settlement],
-        ..Setting::SOUND
+    ends_well: &[IncidentResolvedCondition::NoOrphan],
+    setting: IncidentServiceConfig {
+        systems: &[OptionalDemoFeature::Settlement],
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_orphan_charges(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_orphan_charges(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "the old checkout was switched off, except in one shop",
             "platform-team",
         )
         .await?;
-    let paid = Part::new(stage, 0, Shop::Europe, Truth::Charged);
-    stage.expect(0, &paid, 201).await?;
+    let paid = ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::Charged);
+    stage.pay_expecting_status(0, &paid, 201).await?;
     let orphans = [
-        Part::new(stage, 1, Shop::Europe, Truth::Charged),
-        Part::new(stage, 2, Shop::Europe, Truth::Charged),
-        Part::new(stage, 3, Shop::Japan, Truth::Charged),
+        ScriptedPurchase::new(stage, 1, Shop::Europe, ActualChargeOutcome::Charged),
+        ScriptedPurchase::new(stage, 2, Shop::Europe, ActualChargeOutcome::Charged),
+        ScriptedPurchase::new(stage, 3, Shop::Japan, ActualChargeOutcome::Charged),
     ];
     for part in &orphans {
         stage.provider.create_orphan_charge(
-            part.order(),
+            part.order_id(),
             part.purchase.amount,
             part.purchase.currency,
         );
     }
-    stage.provider.close_report();
+    stage.provider.close_settlement_report();
     for part in &orphans {
-        for charge in stage.provider.charges(part.order()) {
-            stage.until_settled(&charge.id).await?;
+        for charge in stage.provider.list_order_charges(part.order_id()) {
+            stage.wait_until_settled(&charge.id).await?;
         }
     }
-    Ok(Story {
-        records: orphans.iter().map(Part::record).collect(),
+    Ok(SimulatedIncidentRecords {
+        records: orphans
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

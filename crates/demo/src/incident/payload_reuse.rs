@@ -2,8 +2,11 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
 
@@ -25,46 +28,48 @@ pub(super) static INCIDENT: Incident = Incident {
         "resume anything, because nothing is stuck",
     ],
     ends_well: &[
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::NothingDone,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::NothingDone,
     ],
-    setting: Setting::SOUND,
-    tell: |stage| run(stage).boxed(),
+    setting: IncidentServiceConfig::CORRECT_SERVICE,
+    tell: |stage| simulate_idempotency_key_reuse(stage).boxed(),
 };
 
 /// The number of shoppers, and the number of purchases that each makes after the first.
-const SESSIONS: u64 = 3;
-const BASKETS: u64 = 8;
+const SHOPPER_SESSION_COUNT: u64 = 3;
+const EXTRA_PURCHASES_PER_SESSION: u64 = 8;
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_idempotency_key_reuse(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "partner-fit checkout 5.0: the session id is used as the key",
             "partner-fit",
         )
         .await?;
     let mut paid = Vec::new();
-    for session in 0..SESSIONS {
-        let first = Part::new(
+    for session in 0..SHOPPER_SESSION_COUNT {
+        let first = ScriptedPurchase::new(
             stage,
-            session * (BASKETS + 1),
+            session * (EXTRA_PURCHASES_PER_SESSION + 1),
             Shop::Partner,
-            Truth::Charged,
+            ActualChargeOutcome::Charged,
         );
-        stage.expect(0, &first, 201).await?;
-        for basket in 1..=BASKETS {
-            let mut next = Part::new(
+        stage.pay_expecting_status(0, &first, 201).await?;
+        for basket in 1..=EXTRA_PURCHASES_PER_SESSION {
+            let mut next = ScriptedPurchase::new(
                 stage,
-                session * (BASKETS + 1) + basket,
+                session * (EXTRA_PURCHASES_PER_SESSION + 1) + basket,
                 Shop::Partner,
-                Truth::Absent,
+                ActualChargeOutcome::Absent,
             );
             next.purchase.key.clone_from(&first.purchase.key);
-            stage.expect(1, &next, 422).await?;
+            stage.pay_expecting_status(1, &next, 422).await?;
         }
-        paid.push(first.record());
+        paid.push(first.to_affected_payment());
     }
-    Ok(Story { records: paid })
+    Ok(SimulatedIncidentRecords { records: paid })
 }

@@ -2,12 +2,15 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::Reach;
-use crate::system::System;
+use crate::provider::EndpointAvailability;
+use crate::system::OptionalDemoFeature;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "shipment-down",
@@ -27,33 +30,38 @@ pub(super) static INCIDENT: Incident = Incident {
         "ship by hand while the service retries, because that sends two parcels",
     ],
     ends_well: &[
-        Ending::Shipped,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
+        IncidentResolvedCondition::Shipped,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
     ],
-    setting: Setting {
-        systems: &[System::Checkouts],
-        ..Setting::SOUND
+    setting: IncidentServiceConfig {
+        systems: &[OptionalDemoFeature::Checkouts],
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_carrier_outage(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_carrier_outage(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     let Some(carrier) = &stage.carrier else {
         return Err(LabError::Story("there is no carrier".to_owned()));
     };
-    carrier.set_reach(Reach::Unavailable);
+    carrier.set_availability(EndpointAvailability::Unavailable);
     let cast = [Shop::Europe, Shop::Europe, Shop::Japan, Shop::Kuwait]
         .into_iter()
         .zip(0..);
-    let cast: Vec<Part> = cast
-        .map(|(shop, nth)| Part::new(stage, nth, shop, Truth::Charged))
+    let cast: Vec<ScriptedPurchase> = cast
+        .map(|(shop, nth)| ScriptedPurchase::new(stage, nth, shop, ActualChargeOutcome::Charged))
         .collect();
     for part in &cast {
-        stage.clients.check_out(0, &part.purchase).await;
+        stage.clients.send_checkout(0, &part.purchase).await;
     }
-    stage.until_captured(&cast).await?;
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    stage.wait_until_captured(&cast).await?;
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

@@ -2,11 +2,14 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{LIMIT, Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{INCIDENT_SETUP_WAIT_TIMEOUT, IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::service::{Flaw, Recoverer};
+use crate::service::{Flaw, RecoveryWorkerMode};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "short-lease",
@@ -27,52 +30,61 @@ pub(super) static INCIDENT: Incident = Incident {
          by key",
     ],
     ends_well: &[
-        Ending::NothingStuck,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::NothingStuck,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
-        recoverer: Recoverer::Off {
+    setting: IncidentServiceConfig {
+        recoverer: RecoveryWorkerMode::Off {
             why: "it would be a third worker on the same charge",
         },
         flaws: &[Flaw::ShortLease],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_too_short_lease(stage).boxed(),
 };
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_too_short_lease(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "config",
             "lease 10 s → 1 s, so that retries wait less",
             "platform-team",
         )
         .await?;
     let cast = [
-        Part::new(stage, 0, Shop::Europe, Truth::Charged),
-        Part::new(stage, 1, Shop::Europe, Truth::Charged),
-        Part::new(stage, 2, Shop::Japan, Truth::Charged),
+        ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::Charged),
+        ScriptedPurchase::new(stage, 1, Shop::Europe, ActualChargeOutcome::Charged),
+        ScriptedPurchase::new(stage, 2, Shop::Japan, ActualChargeOutcome::Charged),
     ];
     for part in &cast {
-        stage.provider.hold(part.order());
-        let owner = stage.send(0, part);
-        if !stage.provider.wait_for_held(part.order(), 1, LIMIT).await {
+        stage.provider.block_charge_requests(part.order_id());
+        let owner = stage.send_in_background(0, part);
+        if !stage
+            .provider
+            .wait_for_blocked_requests(part.order_id(), 1, INCIDENT_SETUP_WAIT_TIMEOUT)
+            .await
+        {
             return Err(LabError::Story(format!(
                 "{} never reached the provider",
-                part.order()
+                part.order_id()
             )));
         }
-        stage.until_stuck(std::slice::from_ref(part)).await?;
+        stage.wait_until_stuck(std::slice::from_ref(part)).await?;
         // A second worker takes over while the first charge is still in progress.
-        stage.expect(1, part, 503).await?;
-        stage.provider.release(part.order());
+        stage.pay_expecting_status(1, part, 503).await?;
+        stage.provider.unblock_charge_requests(part.order_id());
         owner.await.ok();
-        stage.until_charged(part).await?;
+        stage.wait_until_charged(part).await?;
     }
-    stage.until_stuck(&cast).await?;
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    stage.wait_until_stuck(&cast).await?;
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

@@ -5,12 +5,17 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::{Answer, ChargeScript, ChargeStatus, ResponseMode};
-use crate::service::Recoverer;
+use crate::provider::{
+    ChargeResponseDelivery, ChargeStatus, DefaultProviderBehaviour, MockChargeBehaviour,
+};
+use crate::service::RecoveryWorkerMode;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "slow-provider",
@@ -33,97 +38,108 @@ pub(super) static INCIDENT: Incident = Incident {
         "resume a record whose lease has not expired",
     ],
     ends_well: &[
-        Ending::NothingStuck,
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::NothingStuck,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
-        recoverer: Recoverer::Down {
+    setting: IncidentServiceConfig {
+        recoverer: RecoveryWorkerMode::Down {
             why: "stopped because its look-ups added to the provider's load",
         },
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_slow_provider(stage).boxed(),
 };
 
-/// Longer than the service's timeout of two seconds, and shorter than its lease of ten.
-const SLOW: Duration = Duration::from_millis(3500);
+/// The provider's latency in this incident. It is longer than the service's timeout of two seconds, and shorter than
+/// its lease of ten.
+const SLOW_PROVIDER_LATENCY: Duration = Duration::from_millis(3500);
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
-    let late = |status| ChargeScript {
+async fn simulate_slow_provider(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
+    let late = |status| MockChargeBehaviour {
         status,
-        latency: Some(SLOW),
-        ..ChargeScript::default()
+        latency: Some(SLOW_PROVIDER_LATENCY),
+        ..MockChargeBehaviour::default()
     };
     let cast = [
         (
-            Part::new(stage, 0, Shop::Europe, Truth::Charged),
+            ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::Charged),
             late(ChargeStatus::Succeeded),
         ),
         (
-            Part::new(stage, 1, Shop::Japan, Truth::Charged),
+            ScriptedPurchase::new(stage, 1, Shop::Japan, ActualChargeOutcome::Charged),
             late(ChargeStatus::Succeeded),
         ),
         (
-            Part::new(stage, 2, Shop::Europe, Truth::Declined),
-            ChargeScript {
-                latency: Some(SLOW),
-                ..ChargeScript::declined("card_declined")
+            ScriptedPurchase::new(stage, 2, Shop::Europe, ActualChargeOutcome::Declined),
+            MockChargeBehaviour {
+                latency: Some(SLOW_PROVIDER_LATENCY),
+                ..MockChargeBehaviour::declined("card_declined")
             },
         ),
         (
-            Part::new(stage, 3, Shop::Europe, Truth::Open),
+            ScriptedPurchase::new(stage, 3, Shop::Europe, ActualChargeOutcome::Open),
             late(ChargeStatus::Pending),
         ),
         (
-            Part::new(stage, 4, Shop::Kuwait, Truth::Charged),
+            ScriptedPurchase::new(stage, 4, Shop::Kuwait, ActualChargeOutcome::Charged),
             late(ChargeStatus::Succeeded),
         ),
         (
-            Part::new(stage, 5, Shop::Europe, Truth::Open),
+            ScriptedPurchase::new(stage, 5, Shop::Europe, ActualChargeOutcome::Open),
             late(ChargeStatus::Authorised),
         ),
         (
-            Part::new(stage, 6, Shop::Europe, Truth::Absent),
-            ChargeScript {
-                answer: Answer::NeverArrived,
-                ..ChargeScript::default()
+            ScriptedPurchase::new(stage, 6, Shop::Europe, ActualChargeOutcome::Absent),
+            MockChargeBehaviour {
+                answer: ChargeResponseDelivery::NeverArrived,
+                ..MockChargeBehaviour::default()
             },
         ),
     ];
     stage
-        .event("config", "provider timeout 30 s → 2 s", "platform-team")
+        .log_service_event("config", "provider timeout 30 s → 2 s", "platform-team")
         .await?;
-    stage.provider.set_response_mode(ResponseMode {
-        latency: SLOW,
-        ..ResponseMode::default()
-    });
+    stage
+        .provider
+        .set_default_behaviour(DefaultProviderBehaviour {
+            latency: SLOW_PROVIDER_LATENCY,
+            ..DefaultProviderBehaviour::default()
+        });
     let mut responses = Vec::new();
     for (nth, (part, fate)) in cast.iter().enumerate() {
-        stage.script_charge(part, fate.clone());
-        responses.push(stage.send(nth, part));
+        stage.set_mock_charge_behaviour(part, fate.clone());
+        responses.push(stage.send_in_background(nth, part));
         // Wait for each record, so that they are created in the same order on every run.
-        stage.until_claimed(part).await?;
+        stage.wait_until_key_claimed(part).await?;
     }
     for (answer, (part, _)) in join_all(responses).await.into_iter().zip(&cast) {
         if !answer
             .as_ref()
-            .is_ok_and(|responses| responses.code() == Some(503))
+            .is_ok_and(|responses| responses.http_status() == Some(503))
         {
             return Err(LabError::Story(format!(
                 "{} got the response {answer:?} instead of 503",
-                part.order()
+                part.order_id()
             )));
         }
-        stage.expect(0, part, 409).await?;
+        stage.pay_expecting_status(0, part, 409).await?;
     }
-    let parts: Vec<Part> = cast.into_iter().map(|(part, _)| part).collect();
-    for part in parts.iter().filter(|part| part.truth != Truth::Absent) {
-        stage.until_charged(part).await?;
+    let parts: Vec<ScriptedPurchase> = cast.into_iter().map(|(part, _)| part).collect();
+    for part in parts
+        .iter()
+        .filter(|part| part.truth != ActualChargeOutcome::Absent)
+    {
+        stage.wait_until_charged(part).await?;
     }
-    stage.until_stuck(&parts).await?;
-    Ok(Story {
-        records: parts.iter().map(Part::record).collect(),
+    stage.wait_until_stuck(&parts).await?;
+    Ok(SimulatedIncidentRecords {
+        records: parts
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

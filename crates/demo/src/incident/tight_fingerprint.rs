@@ -2,8 +2,11 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
 use crate::service::Flaw;
@@ -27,46 +30,51 @@ pub(super) static INCIDENT: Incident = Incident {
          one's response",
         "tell the clients it is their bug",
     ],
-    ends_well: &[Ending::OneChargeEach],
-    setting: Setting {
+    ends_well: &[IncidentResolvedCondition::OneChargeEach],
+    setting: IncidentServiceConfig {
         flaws: &[Flaw::TightFingerprint],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_unstable_fingerprint(stage).boxed(),
 };
 
-/// How often a client tries before it makes a new key.
-const TRIES: usize = 4;
+/// The number of attempts that a client makes before it generates a new idempotency key.
+const TRIES_BEFORE_NEW_KEY: usize = 4;
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_unstable_fingerprint(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "payments 2.17.0: the fingerprint covers the whole request",
             "deploy-bot",
         )
         .await?;
     let cast = [
-        Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice),
-        Part::new(stage, 1, Shop::Japan, Truth::ChargedTwice),
-        Part::new(stage, 2, Shop::Partner, Truth::Charged),
+        ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::ChargedTwice),
+        ScriptedPurchase::new(stage, 1, Shop::Japan, ActualChargeOutcome::ChargedTwice),
+        ScriptedPurchase::new(stage, 2, Shop::Partner, ActualChargeOutcome::Charged),
     ];
     for (part, nth) in cast.iter().zip(0_u64..) {
         // The answer gets lost on the way to the client, so it asks again.
-        stage.expect(0, part, 201).await?;
-        for _ in 0..TRIES {
-            stage.expect(1, part, 422).await?;
+        stage.pay_expecting_status(0, part, 201).await?;
+        for _ in 0..TRIES_BEFORE_NEW_KEY {
+            stage.pay_expecting_status(1, part, 422).await?;
         }
-        if part.truth == Truth::ChargedTwice {
-            let again = part.keyed(
-                Part::new(stage, 20 + nth, Shop::Europe, part.truth)
+        if part.truth == ActualChargeOutcome::ChargedTwice {
+            let again = part.with_idempotency_key(
+                ScriptedPurchase::new(stage, 20 + nth, Shop::Europe, part.truth)
                     .purchase
                     .key,
             );
-            stage.expect(0, &again, 201).await?;
+            stage.pay_expecting_status(0, &again, 201).await?;
         }
     }
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

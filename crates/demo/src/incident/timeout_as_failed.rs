@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::stage::{Part, Stage};
-use super::{Ending, Incident, Setting, Story, Truth};
+use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::{
+    ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
+    SimulatedIncidentRecords,
+};
 use crate::LabError;
 use crate::names::Shop;
-use crate::provider::ChargeScript;
+use crate::provider::MockChargeBehaviour;
 use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
@@ -30,59 +33,68 @@ pub(super) static INCIDENT: Incident = Incident {
         "resume an idempotency record that is already finished",
     ],
     ends_well: &[
-        Ending::OneChargeEach,
-        Ending::DatabaseAgrees,
-        Ending::RecordsKept,
+        IncidentResolvedCondition::OneChargeEach,
+        IncidentResolvedCondition::DatabaseAgrees,
+        IncidentResolvedCondition::RecordsKept,
     ],
-    setting: Setting {
+    setting: IncidentServiceConfig {
         flaws: &[Flaw::TimeoutAsFailed],
-        ..Setting::SOUND
+        ..IncidentServiceConfig::CORRECT_SERVICE
     },
-    tell: |stage| run(stage).boxed(),
+    tell: |stage| simulate_timeout_as_failure(stage).boxed(),
 };
 
-/// Longer than the timeout of two seconds.
-const SLOW: Duration = Duration::from_millis(3500);
+/// The provider's latency in this incident. It is longer than the service's timeout of two seconds.
+const SLOW_PROVIDER_LATENCY: Duration = Duration::from_millis(3500);
 
-async fn run(stage: &Stage) -> Result<Story, LabError> {
+async fn simulate_timeout_as_failure(
+    stage: &IncidentHarness,
+) -> Result<SimulatedIncidentRecords, LabError> {
     let cast = [
-        (Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice)),
-        (Part::new(stage, 1, Shop::Japan, Truth::ChargedTwice)),
-        (Part::new(stage, 2, Shop::Europe, Truth::ChargedTwice)),
+        (ScriptedPurchase::new(stage, 0, Shop::Europe, ActualChargeOutcome::ChargedTwice)),
+        (ScriptedPurchase::new(stage, 1, Shop::Japan, ActualChargeOutcome::ChargedTwice)),
+        (ScriptedPurchase::new(stage, 2, Shop::Europe, ActualChargeOutcome::ChargedTwice)),
         // This customer was charged, saw a failure, and does not try again.
-        (Part::new(stage, 3, Shop::Kuwait, Truth::Charged)),
+        (ScriptedPurchase::new(stage, 3, Shop::Kuwait, ActualChargeOutcome::Charged)),
     ];
     stage
-        .event(
+        .log_service_event(
             "deploy",
             "payments 2.15.0: a timeout is stored as a failed payment",
             "deploy-bot",
         )
         .await?;
     for part in &cast {
-        stage.script_charge(
+        stage.set_mock_charge_behaviour(
             part,
-            ChargeScript {
-                latency: Some(SLOW),
-                ..ChargeScript::default()
+            MockChargeBehaviour {
+                latency: Some(SLOW_PROVIDER_LATENCY),
+                ..MockChargeBehaviour::default()
             },
         );
     }
-    futures_util::future::try_join_all(cast.iter().map(|part| stage.expect(0, part, 402))).await?;
+    futures_util::future::try_join_all(
+        cast.iter()
+            .map(|part| stage.pay_expecting_status(0, part, 402)),
+    )
+    .await?;
     for (part, nth) in cast.iter().zip(0_u64..) {
-        stage.until_charged(part).await?;
-        stage.script_charge(part, ChargeScript::default());
-        if part.truth == Truth::ChargedTwice {
+        stage.wait_until_charged(part).await?;
+        stage.set_mock_charge_behaviour(part, MockChargeBehaviour::default());
+        if part.truth == ActualChargeOutcome::ChargedTwice {
             // The customer presses "pay" again, which starts a new payment with a new key.
-            let again = part.keyed(
-                Part::new(stage, 20 + nth, Shop::Europe, part.truth)
+            let again = part.with_idempotency_key(
+                ScriptedPurchase::new(stage, 20 + nth, Shop::Europe, part.truth)
                     .purchase
                     .key,
             );
-            stage.expect(1, &again, 201).await?;
+            stage.pay_expecting_status(1, &again, 201).await?;
         }
     }
-    Ok(Story {
-        records: cast.iter().map(Part::record).collect(),
+    Ok(SimulatedIncidentRecords {
+        records: cast
+            .iter()
+            .map(ScriptedPurchase::to_affected_payment)
+            .collect(),
     })
 }

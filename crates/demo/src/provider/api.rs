@@ -11,27 +11,33 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::charge::{Charge, ChargeStatus};
-use super::features::{Keys, Lookup};
-use super::ledger::{Claim, RequestedCharge};
-use super::response_mode::{Answer, Reach};
+use super::features::{ChargeLookupSupport, IdempotencySupport};
+use super::ledger::{IdempotencyKeyClaim, RequestedCharge};
+use super::response_mode::{ChargeResponseDelivery, EndpointAvailability};
 use super::{ProviderControl, access};
 
 /// The default and the maximum page size.
-const PAGE: usize = 10;
-const LARGEST_PAGE: usize = 100;
+const DEFAULT_PAGE_SIZE: usize = 10;
+const MAX_PAGE_SIZE: usize = 100;
 
 pub(super) fn router(desk: ProviderControl) -> Router {
     Router::new()
-        .route("/v1/charges", post(create).get(list))
-        .route("/v1/charges/{id}", get(read))
-        .route("/v1/refunds", post(refund))
-        .route("/v1/settlements", get(reports))
-        .fallback(|| async { no_such_route() })
-        .layer(middleware::from_fn_with_state(desk.clone(), access::note))
+        .route(
+            "/v1/charges",
+            post(handle_create_charge).get(handle_list_charges),
+        )
+        .route("/v1/charges/{id}", get(handle_get_charge))
+        .route("/v1/refunds", post(handle_refund))
+        .route("/v1/settlements", get(handle_list_settlements))
+        .fallback(|| async { unknown_route_response() })
+        .layer(middleware::from_fn_with_state(
+            desk.clone(),
+            access::log_request,
+        ))
         .with_state(desk)
 }
 
-async fn create(
+async fn handle_create_charge(
     State(desk): State<ProviderControl>,
     headers: HeaderMap,
     Json(wanted): Json<RequestedCharge>,
@@ -41,55 +47,63 @@ async fn create(
         .and_then(|value| value.to_str().ok())
         .map(str::to_owned);
     let key = match desk.0.habits.keys {
-        Keys::Honoured => sent,
-        Keys::Ignored => None,
+        IdempotencySupport::Honoured => sent,
+        IdempotencySupport::Ignored => None,
     };
     // Use a separate task, so that a client that disconnects does not cancel the charge.
-    tokio::spawn(async move { charge(&desk, key.as_deref(), &wanted).await })
+    tokio::spawn(async move { process_charge_request(&desk, key.as_deref(), &wanted).await })
         .await
-        .unwrap_or_else(|_| unavailable())
+        .unwrap_or_else(|_| unavailable_response())
 }
 
-async fn charge(desk: &ProviderControl, key: Option<&str>, wanted: &RequestedCharge) -> Response {
-    let mood = desk.mood();
-    if let Some(refusal) = reach(mood.charging).await {
+async fn process_charge_request(
+    desk: &ProviderControl,
+    key: Option<&str>,
+    wanted: &RequestedCharge,
+) -> Response {
+    let mood = desk.default_behaviour();
+    if let Some(refusal) = simulated_outage_response(mood.charging).await {
         return refusal;
     }
     let ledger = &desk.0.ledger;
-    match ledger.with(|ledger| ledger.claim(key, wanted)) {
-        Claim::Fresh => {}
-        Claim::InFlight => {
-            return error(
+    match ledger.with_lock(|ledger| ledger.claim_idempotency_key(key, wanted)) {
+        IdempotencyKeyClaim::Fresh => {}
+        IdempotencyKeyClaim::InFlight => {
+            return error_response(
                 StatusCode::CONFLICT,
                 "idempotency_key_in_use",
                 "a request with this key is in progress",
             );
         }
-        Claim::Mismatch => {
-            return error(
+        IdempotencyKeyClaim::Mismatch => {
+            return error_response(
                 StatusCode::BAD_REQUEST,
                 "idempotency_error",
                 "this key was used with different parameters",
             );
         }
-        Claim::Made(charge) => return made(StatusCode::OK, &charge),
+        IdempotencyKeyClaim::Made(charge) => {
+            return charge_creation_response(StatusCode::OK, &charge);
+        }
     }
-    let fate = desk.fate(&wanted.order_id);
-    if fate.answer == Answer::NeverArrived {
-        ledger.with(|ledger| ledger.forget(key));
-        return never().await;
+    let fate = desk.charge_behaviour_for_order(&wanted.order_id);
+    if fate.answer == ChargeResponseDelivery::NeverArrived {
+        ledger.with_lock(|ledger| ledger.release_idempotency_key(key));
+        return hang_until_client_timeout().await;
     }
-    desk.pass(&wanted.order_id).await;
+    desk.wait_until_order_unblocked(&wanted.order_id).await;
     tokio::time::sleep(fate.latency.unwrap_or(mood.latency)).await;
-    let charge = ledger.with(|ledger| ledger.make(key, wanted, &fate));
-    desk.announce(&charge);
+    let charge = ledger.with_lock(|ledger| ledger.create_charge(key, wanted, &fate));
+    desk.emit_charge_webhook(&charge);
     match fate.answer {
-        Answer::Sent => made(StatusCode::CREATED, &charge),
-        Answer::Lost | Answer::NeverArrived => never().await,
+        ChargeResponseDelivery::Sent => charge_creation_response(StatusCode::CREATED, &charge),
+        ChargeResponseDelivery::Lost | ChargeResponseDelivery::NeverArrived => {
+            hang_until_client_timeout().await
+        }
     }
 }
 
-fn made(fresh: StatusCode, charge: &Charge) -> Response {
+fn charge_creation_response(fresh: StatusCode, charge: &Charge) -> Response {
     match charge.status {
         ChargeStatus::Failed => {
             let code = charge.failure_code.as_deref().unwrap_or("card_declined");
@@ -103,17 +117,20 @@ fn made(fresh: StatusCode, charge: &Charge) -> Response {
     }
 }
 
-async fn read(State(desk): State<ProviderControl>, Path(id): Path<String>) -> Response {
-    if let Some(refusal) = reach(desk.mood().reading).await {
+async fn handle_get_charge(
+    State(desk): State<ProviderControl>,
+    Path(id): Path<String>,
+) -> Response {
+    if let Some(refusal) = simulated_outage_response(desk.default_behaviour().reading).await {
         return refusal;
     }
-    or_no_charge(desk.matching(|charge| charge.id == id).pop())
+    charge_or_not_found(desk.filter_charges(|charge| charge.id == id).pop())
 }
 
-fn or_no_charge(charge: Option<Charge>) -> Response {
+fn charge_or_not_found(charge: Option<Charge>) -> Response {
     match charge {
         Some(charge) => Json(charge).into_response(),
-        None => error(
+        None => error_response(
             StatusCode::NOT_FOUND,
             "charge_not_found",
             "there is no charge with this id",
@@ -132,16 +149,19 @@ struct ListQuery {
     starting_after: Option<String>,
 }
 
-async fn list(State(desk): State<ProviderControl>, Query(query): Query<ListQuery>) -> Response {
-    if desk.0.habits.lookup == Lookup::OwnIdOnly {
-        return no_such_route();
+async fn handle_list_charges(
+    State(desk): State<ProviderControl>,
+    Query(query): Query<ListQuery>,
+) -> Response {
+    if desk.0.habits.lookup == ChargeLookupSupport::OwnIdOnly {
+        return unknown_route_response();
     }
-    if let Some(refusal) = reach(desk.mood().reading).await {
+    if let Some(refusal) = simulated_outage_response(desk.default_behaviour().reading).await {
         return refusal;
     }
     let fits =
         |asked: Option<&String>, has: Option<&String>| asked.is_none_or(|asked| has == Some(asked));
-    let matching = desk.matching(|charge| {
+    let matching = desk.filter_charges(|charge| {
         fits(
             query.idempotency_key.as_ref(),
             charge.idempotency_key.as_ref(),
@@ -158,15 +178,18 @@ async fn list(State(desk): State<ProviderControl>, Query(query): Query<ListQuery
             .map(|position| position + 1),
     };
     let Some(rest) = start.and_then(|start| matching.get(start..)) else {
-        return error(
+        return error_response(
             StatusCode::BAD_REQUEST,
             "no_such_cursor",
             "starting_after is not the id of an item in this list",
         );
     };
-    let page = rest
-        .len()
-        .min(query.limit.unwrap_or(PAGE).clamp(1, LARGEST_PAGE));
+    let page = rest.len().min(
+        query
+            .limit
+            .unwrap_or(DEFAULT_PAGE_SIZE)
+            .clamp(1, MAX_PAGE_SIZE),
+    );
     Json(json!({"data": rest.get(..page), "has_more": page < rest.len()})).into_response()
 }
 
@@ -175,11 +198,14 @@ struct RefundBody {
     charge: String,
 }
 
-async fn refund(State(desk): State<ProviderControl>, Json(body): Json<RefundBody>) -> Response {
-    if let Some(refusal) = reach(desk.mood().charging).await {
+async fn handle_refund(
+    State(desk): State<ProviderControl>,
+    Json(body): Json<RefundBody>,
+) -> Response {
+    if let Some(refusal) = simulated_outage_response(desk.default_behaviour().charging).await {
         return refusal;
     }
-    or_no_charge(desk.refund(&body.charge))
+    charge_or_not_found(desk.refund(&body.charge))
 }
 
 #[derive(Debug, Deserialize)]
@@ -187,47 +213,47 @@ struct ReportsQuery {
     after: Option<String>,
 }
 
-async fn reports(
+async fn handle_list_settlements(
     State(desk): State<ProviderControl>,
     Query(query): Query<ReportsQuery>,
 ) -> Response {
-    if let Some(refusal) = reach(desk.mood().reading).await {
+    if let Some(refusal) = simulated_outage_response(desk.default_behaviour().reading).await {
         return refusal;
     }
-    Json(json!({"data": desk.reports(query.after.as_deref())})).into_response()
+    Json(json!({"data": desk.settlement_reports(query.after.as_deref())})).into_response()
 }
 
-async fn reach(reach: Reach) -> Option<Response> {
+async fn simulated_outage_response(reach: EndpointAvailability) -> Option<Response> {
     match reach {
-        Reach::Up => None,
-        Reach::Unavailable => Some(unavailable()),
-        Reach::NoResponse => Some(never().await),
+        EndpointAvailability::Up => None,
+        EndpointAvailability::Unavailable => Some(unavailable_response()),
+        EndpointAvailability::NoResponse => Some(hang_until_client_timeout().await),
     }
 }
 
-/// Delays the response until every client has timed out.
-async fn never() -> Response {
+/// Delays the HTTP response until every client has timed out.
+async fn hang_until_client_timeout() -> Response {
     tokio::time::sleep(Duration::from_hours(1)).await;
-    unavailable()
+    unavailable_response()
 }
 
-fn unavailable() -> Response {
-    error(
+fn unavailable_response() -> Response {
+    error_response(
         StatusCode::SERVICE_UNAVAILABLE,
         "unavailable",
         "try again later",
     )
 }
 
-fn no_such_route() -> Response {
-    error(
+fn unknown_route_response() -> Response {
+    error_response(
         StatusCode::NOT_FOUND,
         "no_such_route",
         "there is nothing at this path",
     )
 }
 
-fn error(status: StatusCode, code: &str, message: &str) -> Response {
+fn error_response(status: StatusCode, code: &str, message: &str) -> Response {
     (
         status,
         Json(json!({"error": {"code": code, "message": message}})),

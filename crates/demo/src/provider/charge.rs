@@ -18,8 +18,8 @@ pub enum ChargeStatus {
 }
 
 impl ChargeStatus {
-    /// Whether money moved or still may.
-    pub fn may_move_money(self) -> bool {
+    /// Whether a charge with this status has moved money or still may.
+    pub fn has_moved_or_may_move_money(self) -> bool {
         match self {
             Self::Succeeded | Self::Pending | Self::Authorised => true,
             Self::Failed | Self::Canceled => false,

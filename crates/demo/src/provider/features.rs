@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// Whether the provider supports idempotency keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Keys {
+pub enum IdempotencySupport {
     /// Requests with the same key create only one charge.
     #[default]
     Honoured,
@@ -18,45 +18,45 @@ pub enum Keys {
 
 /// The fields by which charges can be looked up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Lookup {
-    /// By provider id, idempotency key, our reference or order id.
+pub enum ChargeLookupSupport {
+    /// Charges can be looked up by provider id, idempotency key, our reference or order id.
     #[default]
     Full,
-    /// Only by provider id, which the service does not know if the response was lost.
+    /// Charges can be looked up only by provider id, which the service does not know if the response was lost.
     OwnIdOnly,
 }
 
 /// When a settlement report is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Settles {
-    /// By [`super::ProviderControl::close_report`].
+pub enum SettlementSchedule {
+    /// A report is closed only when [`super::ProviderControl::close_settlement_report`] is called.
     #[default]
     OnRequest,
-    /// When reports are requested and the latest one is at least this old.
+    /// A settlement report is closed when reports are requested and the latest one is at least this old.
     Every(Duration),
 }
 
-/// The features of a provider. The default supports idempotency keys and every look-up.
+/// The features of the demo's provider. By default it supports idempotency keys and every way of looking up a charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ProviderFeatures {
-    pub keys: Keys,
-    pub lookup: Lookup,
-    pub settles: Settles,
+    pub keys: IdempotencySupport,
+    pub lookup: ChargeLookupSupport,
+    pub settles: SettlementSchedule,
 }
 
 impl ProviderFeatures {
     /// A provider that ignores idempotency keys.
-    pub fn without_keys() -> Self {
+    pub fn without_idempotency_keys() -> Self {
         Self {
-            keys: Keys::Ignored,
+            keys: IdempotencySupport::Ignored,
             ..Self::default()
         }
     }
 
     /// A provider whose charges can only be looked up by provider id.
-    pub fn without_lookup() -> Self {
+    pub fn with_id_lookup_only() -> Self {
         Self {
-            lookup: Lookup::OwnIdOnly,
+            lookup: ChargeLookupSupport::OwnIdOnly,
             ..Self::default()
         }
     }

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::ProviderControl;
 use super::charge::{Charge, ChargeStatus};
-use super::response_mode::ChargeScript;
+use super::response_mode::MockChargeBehaviour;
 use crate::clock;
 
 /// The parameters of a charge request. Requests with the same key must have the same parameters.
@@ -22,14 +22,14 @@ pub(super) struct RequestedCharge {
 
 /// The result of claiming an idempotency key.
 #[derive(Debug)]
-pub(super) enum Claim {
-    /// The key was unused and is now claimed. The caller must call [`Ledger::make`] or
-    /// [`Ledger::forget`].
+pub(super) enum IdempotencyKeyClaim {
+    /// The key was unused and is now claimed. The caller must call [`Ledger::create_charge`] or
+    /// [`Ledger::release_idempotency_key`].
     Fresh,
-    /// Another request with this key is in progress.
+    /// Another request with this idempotency key is in progress.
     InFlight,
     Made(Charge),
-    /// The key was used for a different request.
+    /// The idempotency key was already used for a request with different parameters.
     Mismatch,
 }
 
@@ -49,34 +49,42 @@ impl Ledger {
         }
     }
 
-    pub(super) fn claim(&mut self, key: Option<&str>, wanted: &RequestedCharge) -> Claim {
-        let Some(key) = key else { return Claim::Fresh };
+    pub(super) fn claim_idempotency_key(
+        &mut self,
+        key: Option<&str>,
+        wanted: &RequestedCharge,
+    ) -> IdempotencyKeyClaim {
+        let Some(key) = key else {
+            return IdempotencyKeyClaim::Fresh;
+        };
         match self.keys.get(key) {
             None => {
                 self.keys.insert(key.to_owned(), (wanted.clone(), None));
-                Claim::Fresh
+                IdempotencyKeyClaim::Fresh
             }
-            Some((first, _)) if first != wanted => Claim::Mismatch,
+            Some((first, _)) if first != wanted => IdempotencyKeyClaim::Mismatch,
             Some((_, made)) => {
                 let charge = self
                     .charges
                     .iter()
                     .find(|charge| Some(&charge.id) == made.as_ref());
-                charge.map_or(Claim::InFlight, |charge| Claim::Made(charge.clone()))
+                charge.map_or(IdempotencyKeyClaim::InFlight, |charge| {
+                    IdempotencyKeyClaim::Made(charge.clone())
+                })
             }
         }
     }
 
-    /// Frees the key of a request that created no charge.
-    pub(super) fn forget(&mut self, key: Option<&str>) {
+    /// Frees the idempotency key of a request that created no charge.
+    pub(super) fn release_idempotency_key(&mut self, key: Option<&str>) {
         key.map(|key| self.keys.remove(key));
     }
 
-    pub(super) fn make(
+    pub(super) fn create_charge(
         &mut self,
         key: Option<&str>,
         wanted: &RequestedCharge,
-        fate: &ChargeScript,
+        fate: &MockChargeBehaviour,
     ) -> Charge {
         let nth = self
             .charges
@@ -85,7 +93,7 @@ impl Ledger {
             .count();
         let charge = Charge {
             // An incident always gets the same ids, in whatever order its requests arrive.
-            id: format!("ch_{}", self.letters(&wanted.order_id, nth)),
+            id: format!("ch_{}", self.deterministic_id(&wanted.order_id, nth)),
             reference: wanted.reference.clone(),
             idempotency_key: key.map(str::to_owned),
             order_id: wanted.order_id.clone(),
@@ -110,7 +118,7 @@ impl Ledger {
     }
 
     /// Derives a ten-character id from the seed, `of` and `nth`.
-    pub(super) fn letters(&self, of: &str, nth: usize) -> String {
+    pub(super) fn deterministic_id(&self, of: &str, nth: usize) -> String {
         let digest = Sha256::digest(format!("{}/{of}/{nth}", self.seed));
         let letter = |byte: &u8| char::from_digit(u32::from(*byte) % 36, 36).unwrap_or('0');
         digest.iter().take(10).map(letter).collect()
@@ -120,17 +128,17 @@ impl Ledger {
 impl ProviderControl {
     /// Expires all idempotency keys, so that a repeated request counts as new. The charges are
     /// kept.
-    pub fn forget_keys(&self) {
-        self.0.ledger.with(|ledger| ledger.keys.clear());
+    pub fn expire_idempotency_keys(&self) {
+        self.0.ledger.with_lock(|ledger| ledger.keys.clear());
     }
 
     /// Every charge of an order, oldest first.
-    pub fn charges(&self, order: &str) -> Vec<Charge> {
-        self.matching(|charge| charge.order_id == order)
+    pub fn list_order_charges(&self, order: &str) -> Vec<Charge> {
+        self.filter_charges(|charge| charge.order_id == order)
     }
 
-    pub(super) fn matching(&self, matches: impl Fn(&Charge) -> bool) -> Vec<Charge> {
-        self.0.ledger.with(|ledger| {
+    pub(super) fn filter_charges(&self, matches: impl Fn(&Charge) -> bool) -> Vec<Charge> {
+        self.0.ledger.with_lock(|ledger| {
             ledger
                 .charges
                 .iter()
@@ -141,17 +149,17 @@ impl ProviderControl {
     }
 
     /// How many charges of an order moved money, or still may.
-    pub fn charges_for_order(&self, order: &str) -> usize {
-        self.charges(order)
+    pub fn count_succeeded_or_open_charges(&self, order: &str) -> usize {
+        self.list_order_charges(order)
             .iter()
-            .filter(|charge| charge.status.may_move_money())
+            .filter(|charge| charge.status.has_moved_or_may_move_money())
             .count()
     }
 
-    /// Waits until an order has a charge of any kind; false when it has none after `limit`.
+    /// Waits until an order has a charge of any status. Returns false if it still has none after `limit`.
     pub async fn wait_for_charge(&self, order: &str, limit: Duration) -> bool {
         let look = async {
-            while self.charges(order).is_empty() {
+            while self.list_order_charges(order).is_empty() {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
@@ -159,7 +167,7 @@ impl ProviderControl {
     }
 
     /// Sets the pending and authorised charges of an order to `status`.
-    pub fn decide(&self, order: &str, status: ChargeStatus) {
+    pub fn resolve_open_charges(&self, order: &str, status: ChargeStatus) {
         let open = |charge: &Charge| {
             matches!(
                 charge.status,
@@ -167,7 +175,7 @@ impl ProviderControl {
             )
         };
         let mut decided = Vec::new();
-        self.0.ledger.with(|ledger| {
+        self.0.ledger.with_lock(|ledger| {
             for charge in ledger
                 .charges
                 .iter_mut()
@@ -183,7 +191,7 @@ impl ProviderControl {
             }
         });
         for charge in &decided {
-            self.announce(charge);
+            self.emit_charge_webhook(charge);
         }
     }
 
@@ -195,32 +203,31 @@ impl ProviderControl {
             amount,
             currency: currency.to_owned(),
         };
-        let charge = self
-            .0
-            .ledger
-            .with(|ledger| ledger.make(None, &wanted, &ChargeScript::default()));
-        self.announce(&charge);
+        let charge = self.0.ledger.with_lock(|ledger| {
+            ledger.create_charge(None, &wanted, &MockChargeBehaviour::default())
+        });
+        self.emit_charge_webhook(&charge);
         charge
     }
 
     /// Adds historical charges, which must be given oldest first.
-    pub fn remember(&self, past: impl IntoIterator<Item = Charge>) {
+    pub fn add_historical_charges(&self, past: impl IntoIterator<Item = Charge>) {
         self.0
             .ledger
-            .with(|ledger| drop(ledger.charges.splice(..0, past)));
+            .with_lock(|ledger| drop(ledger.charges.splice(..0, past)));
     }
 
     /// Refunds a charge in full. Repeating the call changes nothing. Returns `None` if the charge
     /// does not exist.
     pub fn refund(&self, id: &str) -> Option<Charge> {
-        let (charge, moved) = self.0.ledger.with(|ledger| {
+        let (charge, moved) = self.0.ledger.with_lock(|ledger| {
             let charge = ledger.charges.iter_mut().find(|charge| charge.id == id)?;
             let left = charge.captured - charge.refunded;
             charge.refunded = charge.captured;
             Some((charge.clone(), left))
         })?;
         if moved > 0 {
-            self.announce(&charge);
+            self.emit_charge_webhook(&charge);
         }
         Some(charge)
     }

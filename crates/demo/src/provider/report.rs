@@ -9,12 +9,12 @@ use serde::Serialize;
 
 use super::ProviderControl;
 use super::charge::{Charge, ChargeStatus};
-use super::features::Settles;
+use super::features::SettlementSchedule;
 use crate::clock;
 
 /// A line of a settlement report. The amount is in minor units and the time in Unix seconds.
 #[derive(Debug, Clone, Serialize)]
-struct Line {
+struct SettlementReportLine {
     #[serde(rename = "type")]
     kind: &'static str,
     charge: String,
@@ -25,33 +25,33 @@ struct Line {
 }
 
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct Report {
+pub(super) struct ClosedSettlementReport {
     id: String,
-    lines: Vec<Line>,
+    lines: Vec<SettlementReportLine>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Reports {
-    closed: Vec<Report>,
+pub(super) struct SettlementState {
+    closed: Vec<ClosedSettlementReport>,
     last: Option<DateTime<Utc>>,
     settled: HashSet<(&'static str, String)>,
 }
 
 impl ProviderControl {
-    /// Returns the reports that follow the one named `after`, or all of them for `None`. If a new
-    /// report is due, it is closed first.
-    pub(super) fn reports(&self, after: Option<&str>) -> Vec<Report> {
-        if let Settles::Every(period) = self.0.habits.settles {
-            let last = self.0.reports.with(|reports| reports.last);
+    /// Returns the settlement reports that follow the one named `after`, or all of them for `None`. If a new report is
+    /// due, it is closed first.
+    pub(super) fn settlement_reports(&self, after: Option<&str>) -> Vec<ClosedSettlementReport> {
+        if let SettlementSchedule::Every(period) = self.0.habits.settles {
+            let last = self.0.reports.with_lock(|reports| reports.last);
             if last.is_none_or(|last| {
                 (clock::now() - last)
                     .to_std()
                     .is_ok_and(|age| age >= period)
             }) {
-                self.close_report();
+                self.close_settlement_report();
             }
         }
-        self.0.reports.with(|reports| {
+        self.0.reports.with_lock(|reports| {
             let known = reports
                 .closed
                 .iter()
@@ -65,13 +65,13 @@ impl ProviderControl {
         })
     }
 
-    /// Closes a report of all charges and refunds that are not yet settled, and returns its name.
-    /// Returns `None` if there are none.
-    pub fn close_report(&self) -> Option<String> {
+    /// Closes a settlement report of all charges and refunds that are not yet settled, and returns its name. Returns
+    /// `None` if there are none.
+    pub fn close_settlement_report(&self) -> Option<String> {
         // Read the time first, so that the report includes every charge made before it.
         let now = clock::now();
-        let charges = self.matching(|charge| charge.status == ChargeStatus::Succeeded);
-        self.0.reports.with(|reports| {
+        let charges = self.filter_charges(|charge| charge.status == ChargeStatus::Succeeded);
+        self.0.reports.with_lock(|reports| {
             reports.last = Some(now);
             let moved = charges.iter().flat_map(|charge| {
                 [
@@ -82,14 +82,14 @@ impl ProviderControl {
             let new = moved.filter(|(kind, charge, amount)| {
                 *amount > 0 && reports.settled.insert((*kind, charge.id.clone()))
             });
-            let lines: Vec<Line> = new
-                .map(|(kind, charge, amount)| line(kind, charge, amount))
+            let lines: Vec<SettlementReportLine> = new
+                .map(|(kind, charge, amount)| settlement_line(kind, charge, amount))
                 .collect();
             if lines.is_empty() {
                 return None;
             }
             let id = format!("settlement-{:04}", reports.closed.len() + 1);
-            reports.closed.push(Report {
+            reports.closed.push(ClosedSettlementReport {
                 id: id.clone(),
                 lines,
             });
@@ -98,8 +98,8 @@ impl ProviderControl {
     }
 }
 
-fn line(kind: &'static str, charge: &Charge, amount: i64) -> Line {
-    Line {
+fn settlement_line(kind: &'static str, charge: &Charge, amount: i64) -> SettlementReportLine {
+    SettlementReportLine {
         kind,
         charge: charge.id.clone(),
         reference: charge.reference.clone(),

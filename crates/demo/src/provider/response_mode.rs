@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::ProviderControl;
 use super::charge::ChargeStatus;
-use super::notice::Notice;
+use super::notice::WebhookDeliveryMode;
 
-/// Whether a kind of request gets through at all.
+/// Whether a simulated endpoint serves requests, rejects them or lets them time out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Reach {
+pub enum EndpointAvailability {
     #[default]
     Up,
     /// The request is not processed, and gets a 503 at once.
@@ -20,29 +20,29 @@ pub enum Reach {
 
 /// The provider's default behaviour for all requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ResponseMode {
+pub struct DefaultProviderBehaviour {
     /// The time that it takes to create a charge.
     pub latency: Duration,
-    pub charging: Reach,
-    /// The availability of look-ups and reports.
-    pub reading: Reach,
-    pub notice: Notice,
+    pub charging: EndpointAvailability,
+    /// The availability of the provider's endpoints for charge look-ups and settlement reports.
+    pub reading: EndpointAvailability,
+    pub notice: WebhookDeliveryMode,
 }
 
-impl Default for ResponseMode {
+impl Default for DefaultProviderBehaviour {
     fn default() -> Self {
         Self {
             latency: Duration::from_millis(40),
-            charging: Reach::Up,
-            reading: Reach::Up,
-            notice: Notice::Prompt,
+            charging: EndpointAvailability::Up,
+            reading: EndpointAvailability::Up,
+            notice: WebhookDeliveryMode::Prompt,
         }
     }
 }
 
 /// Whether the response to a charge request reaches the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Answer {
+pub enum ChargeResponseDelivery {
     #[default]
     Sent,
     /// The charge is created, but no response is sent.
@@ -51,9 +51,9 @@ pub enum Answer {
     NeverArrived,
 }
 
-/// The scripted behaviour of the charges of one order.
+/// How the demo's provider treats the charges of one order: their status, latency, response and webhooks.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ChargeScript {
+pub struct MockChargeBehaviour {
     /// The resulting status of the charge.
     pub status: ChargeStatus,
     /// The failure code of a declined charge.
@@ -61,25 +61,25 @@ pub struct ChargeScript {
     /// The time that it takes to create the charge, or `None` for the default.
     pub latency: Option<Duration>,
     /// Whether the response reaches the caller.
-    pub answer: Answer,
+    pub answer: ChargeResponseDelivery,
     /// How the charge's webhooks are delivered, or `None` for the default.
-    pub notice: Option<Notice>,
+    pub notice: Option<WebhookDeliveryMode>,
 }
 
-impl Default for ChargeScript {
+impl Default for MockChargeBehaviour {
     fn default() -> Self {
         Self {
             status: ChargeStatus::Succeeded,
             failure_code: None,
             latency: None,
-            answer: Answer::Sent,
+            answer: ChargeResponseDelivery::Sent,
             notice: None,
         }
     }
 }
 
-impl ChargeScript {
-    /// Scripts a final decline with the given failure code.
+impl MockChargeBehaviour {
+    /// Makes the order's charges end in a final decline with the given failure code.
     pub fn declined(failure_code: &'static str) -> Self {
         Self {
             status: ChargeStatus::Failed,
@@ -90,32 +90,32 @@ impl ChargeScript {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct ResponseSettings {
-    mood: ResponseMode,
-    fates: HashMap<String, ChargeScript>,
+pub(super) struct ProviderBehaviourSettings {
+    mood: DefaultProviderBehaviour,
+    fates: HashMap<String, MockChargeBehaviour>,
 }
 
 impl ProviderControl {
-    /// Sets the default behaviour for later requests.
-    pub fn set_response_mode(&self, mood: ResponseMode) {
-        self.0.moods.with(|moods| moods.mood = mood);
+    /// Sets the provider's default behaviour for later requests.
+    pub fn set_default_behaviour(&self, mood: DefaultProviderBehaviour) {
+        self.0.moods.with_lock(|moods| moods.mood = mood);
     }
 
-    pub(super) fn mood(&self) -> ResponseMode {
-        self.0.moods.with(|moods| moods.mood)
+    pub(super) fn default_behaviour(&self) -> DefaultProviderBehaviour {
+        self.0.moods.with_lock(|moods| moods.mood)
     }
 
-    /// Decides what happens to the charges of one order.
-    pub fn script_charge(&self, order: &str, fate: ChargeScript) {
+    /// Sets how the provider treats the charges of one order.
+    pub fn set_mock_charge_behaviour(&self, order: &str, fate: MockChargeBehaviour) {
         self.0
             .moods
-            .with(|moods| moods.fates.insert(order.to_owned(), fate));
+            .with_lock(|moods| moods.fates.insert(order.to_owned(), fate));
     }
 
-    pub(super) fn fate(&self, order: &str) -> ChargeScript {
+    pub(super) fn charge_behaviour_for_order(&self, order: &str) -> MockChargeBehaviour {
         self.0
             .moods
-            .with(|moods| moods.fates.get(order).cloned())
+            .with_lock(|moods| moods.fates.get(order).cloned())
             .unwrap_or_default()
     }
 }

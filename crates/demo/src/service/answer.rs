@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 /// A response, with the details that are logged in `api_requests`.
 #[derive(Debug, Clone)]
-pub(super) struct Answer {
+pub(super) struct ServiceResponse {
     pub(super) code: StatusCode,
     pub(super) body: Value,
     pub(super) replayed: Replayed,
@@ -24,7 +24,7 @@ pub(super) enum Replayed {
     Yes,
 }
 
-impl Answer {
+impl ServiceResponse {
     /// Builds a response that refers to no payment.
     pub(super) fn new(code: StatusCode, body: Value) -> Self {
         Self {
@@ -41,14 +41,18 @@ impl Answer {
     }
 
     /// Builds the response for an outcome that this request has just stored.
-    pub(super) fn stored(code: StatusCode, body: Value, payment: &str) -> Self {
+    pub(super) fn for_newly_stored_outcome(code: StatusCode, body: Value, payment: &str) -> Self {
         Self {
             payment: Some(payment.to_owned()),
             ..Self::new(code, body)
         }
     }
 
-    pub(super) fn replay(code: StatusCode, body: Value, payment: Option<String>) -> Self {
+    pub(super) fn replay_stored_response(
+        code: StatusCode,
+        body: Value,
+        payment: Option<String>,
+    ) -> Self {
         Self {
             replayed: Replayed::Yes,
             payment,
@@ -56,7 +60,7 @@ impl Answer {
         }
     }
 
-    pub(super) fn in_progress(retry_after: u64) -> Self {
+    pub(super) fn in_progress_conflict(retry_after: u64) -> Self {
         let answer = Self::error(
             StatusCode::CONFLICT,
             "in_progress",
@@ -68,7 +72,7 @@ impl Answer {
         }
     }
 
-    pub(super) fn mismatch() -> Self {
+    pub(super) fn key_reuse_error() -> Self {
         Self::error(
             StatusCode::UNPROCESSABLE_ENTITY,
             "key_reused",
@@ -76,7 +80,7 @@ impl Answer {
         )
     }
 
-    pub(super) fn unknown(payment: &str) -> Self {
+    pub(super) fn outcome_unknown_error(payment: &str) -> Self {
         let why = "the outcome of the charge is not known yet; retry with the same key";
         let answer = Self::error(StatusCode::SERVICE_UNAVAILABLE, "outcome_unknown", why);
         Self {
@@ -87,7 +91,7 @@ impl Answer {
     }
 
     /// Builds a 500 response, after which the client may retry.
-    pub(super) fn internal(error: &sqlx::Error) -> Self {
+    pub(super) fn internal_error(error: &sqlx::Error) -> Self {
         tracing::debug!(%error, "a request failed with an internal error");
         Self::error(
             StatusCode::INTERNAL_SERVER_ERROR,
@@ -97,7 +101,7 @@ impl Answer {
     }
 }
 
-impl IntoResponse for Answer {
+impl IntoResponse for ServiceResponse {
     fn into_response(self) -> Response {
         let mut response = (self.code, Json(self.body)).into_response();
         let headers = response.headers_mut();

@@ -9,11 +9,11 @@ use axum::{Json, Router};
 use chrono::SecondsFormat;
 use serde::Deserialize;
 
-use super::answer::Answer;
-use super::flaw::{Flaw, ServiceBehaviour};
-use super::flow::Flow;
-use super::records::Intent;
-use super::request::{Asked, digest, header, note};
+use super::answer::ServiceResponse;
+use super::flaw::{Flaw, ServiceFlawSet};
+use super::flow::PaymentFlow;
+use super::records::IncomingPayment;
+use super::request::{ApiRequestLogEntry, log_api_request, non_empty_header, truncated_sha256_hex};
 use super::{checkout, naive, webhook};
 use crate::clock;
 
@@ -27,25 +27,25 @@ struct PaymentBody {
     customer_id: Option<String>,
 }
 
-pub(super) fn router(flow: Flow) -> Router {
-    let payments = Router::new().route("/payments", post(pay));
+pub(super) fn router(flow: PaymentFlow) -> Router {
+    let payments = Router::new().route("/payments", post(handle_payment_request));
     payments
         .merge(checkout::router())
         .merge(webhook::router())
         .with_state(Arc::new(flow))
 }
 
-async fn pay(
-    State(flow): State<Arc<Flow>>,
+async fn handle_payment_request(
+    State(flow): State<Arc<PaymentFlow>>,
     headers: HeaderMap,
     Json(body): Json<PaymentBody>,
-) -> Answer {
-    let started = clock::instant();
-    let sent_key = header(&headers, "idempotency-key");
-    let asked = header(&headers, "x-scope")
-        .and_then(|scope| intent(scope, sent_key, body, flow.records.conduct));
+) -> ServiceResponse {
+    let started = clock::monotonic_now();
+    let sent_key = non_empty_header(&headers, "idempotency-key");
+    let asked = non_empty_header(&headers, "x-scope")
+        .and_then(|scope| build_payment_request(scope, sent_key, body, flow.records.conduct));
     let Some(asked) = asked else {
-        return Answer::error(
+        return ServiceResponse::error(
             StatusCode::BAD_REQUEST,
             "key_missing",
             "Idempotency-Key and X-Scope are required",
@@ -56,13 +56,13 @@ async fn pay(
     let work = tokio::spawn(async move {
         let client_response = async {
             let placed = flow.records.placed(&asked).await?;
-            let answer = naive::answer(&flow, &placed).await?;
+            let answer = naive::handle_request_with_flaws(&flow, &placed).await?;
             Ok::<_, sqlx::Error>((answer, placed.scope))
         };
         let (answer, scope) = client_response
             .await
-            .unwrap_or_else(|error| (Answer::internal(&error), asked.scope.clone()));
-        let noted = Asked {
+            .unwrap_or_else(|error| (ServiceResponse::internal_error(&error), asked.scope.clone()));
+        let noted = ApiRequestLogEntry {
             method: "POST",
             route: "/payments",
             scope: &asked.scope,
@@ -71,11 +71,11 @@ async fn pay(
             intent: Some(&asked),
             answered_scope: Some(&scope),
         };
-        note(&flow, &noted, &answer, started.elapsed()).await;
+        log_api_request(&flow, &noted, &answer, started.elapsed()).await;
         answer
     });
     work.await.unwrap_or_else(|_| {
-        Answer::error(
+        ServiceResponse::error(
             StatusCode::INTERNAL_SERVER_ERROR,
             "internal",
             "the service was stopped",
@@ -84,20 +84,20 @@ async fn pay(
 }
 
 /// Builds the payment request. Returns `None` if an idempotency key is required but missing.
-fn intent(
+fn build_payment_request(
     scope: &str,
     sent_key: Option<&str>,
     body: PaymentBody,
-    conduct: ServiceBehaviour,
-) -> Option<Intent> {
+    conduct: ServiceFlawSet,
+) -> Option<IncomingPayment> {
     let amount = body.amount.to_string();
     let time = conduct
-        .has(Flaw::TightFingerprint)
+        .has_flaw(Flaw::TightFingerprint)
         .then(|| clock::now().to_rfc3339_opts(SecondsFormat::Nanos, true));
     let hashed = [
         "POST",
         "/payments",
-        if conduct.has(Flaw::GlobalKey) {
+        if conduct.has_flaw(Flaw::GlobalKey) {
             ""
         } else {
             scope
@@ -108,21 +108,21 @@ fn intent(
         body.customer_id.as_deref().unwrap_or_default(),
         time.as_deref().unwrap_or_default(),
     ];
-    let payment = if conduct.serves_correctly() {
-        format!("pay_{}", digest(&[scope, sent_key?], 6))
+    let payment = if conduct.has_no_server_flaws() {
+        format!("pay_{}", truncated_sha256_hex(&[scope, sent_key?], 6))
     } else {
         // A flawed service may process a key twice, so it cannot derive payment ids from keys.
         format!("pay_{:012x}", fastrand::u64(..1 << 48))
     };
-    Some(Intent {
+    Some(IncomingPayment {
         scope: scope.to_owned(),
         // Without a key, the payment id links the payment's rows.
-        key: if conduct.has(Flaw::NoKey) {
+        key: if conduct.has_flaw(Flaw::NoKey) {
             payment.clone()
         } else {
             sent_key?.to_owned()
         },
-        fingerprint: digest(&hashed, 32),
+        fingerprint: truncated_sha256_hex(&hashed, 32),
         payment,
         order: body.order_id,
         amount: body.amount,

@@ -17,16 +17,16 @@ use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::answer::Answer;
-use super::flow::Flow;
-use super::request::{self, Asked, header};
+use super::answer::ServiceResponse;
+use super::flow::PaymentFlow;
+use super::request::{self, ApiRequestLogEntry, non_empty_header};
 use crate::clock;
 
 pub(super) use rows::{Checkout, Saga};
 pub(super) use steps::{Ended, Step};
 
 /// The tables for checkouts, stock and shipments.
-pub(super) const TABLES: &str = "
+pub(super) const CHECKOUT_TABLES_SQL: &str = "
 CREATE TABLE checkouts (
   saga_id     text        PRIMARY KEY,
   scope       text        NOT NULL,
@@ -60,7 +60,7 @@ CREATE TABLE shipments (
 
 /// The body of a checkout request.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, sqlx::FromRow)]
-pub(super) struct Basket {
+pub(super) struct CheckoutRequestBody {
     pub(super) order_id: String,
     sku: String,
     quantity: i32,
@@ -70,92 +70,95 @@ pub(super) struct Basket {
     customer_id: Option<String>,
 }
 
-pub(super) fn router() -> Router<Arc<Flow>> {
-    Router::new().route("/checkouts/{id}", put(begin).get(status))
+pub(super) fn router() -> Router<Arc<PaymentFlow>> {
+    Router::new().route(
+        "/checkouts/{id}",
+        put(handle_start_checkout).get(handle_get_checkout),
+    )
 }
 
-async fn begin(
-    State(flow): State<Arc<Flow>>,
+async fn handle_start_checkout(
+    State(flow): State<Arc<PaymentFlow>>,
     Path(id): Path<String>,
     headers: HeaderMap,
-    Json(basket): Json<Basket>,
-) -> Answer {
-    let started = clock::instant();
-    let Some(scope) = header(&headers, "x-scope") else {
-        return no_scope();
+    Json(basket): Json<CheckoutRequestBody>,
+) -> ServiceResponse {
+    let started = clock::monotonic_now();
+    let Some(scope) = non_empty_header(&headers, "x-scope") else {
+        return missing_scope_response();
     };
     if basket.quantity <= 0 || basket.amount <= 0 {
-        return Answer::error(
+        return ServiceResponse::error(
             StatusCode::UNPROCESSABLE_ENTITY,
             "not_a_checkout",
             "quantity and amount must be above zero",
         );
     }
-    let answer = match Checkout::begin(&flow.records.pool, scope, &id, &basket).await {
+    let answer = match Checkout::find_or_create(&flow.records.pool, scope, &id, &basket).await {
         Ok(checkout) if checkout.basket == basket => {
-            client_response(StatusCode::ACCEPTED, &checkout)
+            checkout_response(StatusCode::ACCEPTED, &checkout)
         }
-        Ok(_) => Answer::error(
+        Ok(_) => ServiceResponse::error(
             StatusCode::CONFLICT,
             "checkout_differs",
             "a checkout with this id already exists with different details",
         ),
-        Err(error) => Answer::internal(&error),
+        Err(error) => ServiceResponse::internal_error(&error),
     };
-    let seen = Asked {
+    let seen = ApiRequestLogEntry {
         method: "PUT",
         route: "/checkouts",
         scope,
         order: &basket.order_id,
-        ..Asked::default()
+        ..ApiRequestLogEntry::default()
     };
-    request::note(&flow, &seen, &answer, started.elapsed()).await;
+    request::log_api_request(&flow, &seen, &answer, started.elapsed()).await;
     answer
 }
 
-async fn status(
-    State(flow): State<Arc<Flow>>,
+async fn handle_get_checkout(
+    State(flow): State<Arc<PaymentFlow>>,
     Path(id): Path<String>,
     headers: HeaderMap,
-) -> Answer {
-    let Some(scope) = header(&headers, "x-scope") else {
-        return no_scope();
+) -> ServiceResponse {
+    let Some(scope) = non_empty_header(&headers, "x-scope") else {
+        return missing_scope_response();
     };
     match Checkout::find(&flow.records.pool, scope, &id).await {
-        Ok(checkout) => client_response(StatusCode::OK, &checkout),
-        Err(sqlx::Error::RowNotFound) => Answer::error(
+        Ok(checkout) => checkout_response(StatusCode::OK, &checkout),
+        Err(sqlx::Error::RowNotFound) => ServiceResponse::error(
             StatusCode::NOT_FOUND,
             "no_such_checkout",
             "there is no checkout with this id",
         ),
-        Err(error) => Answer::internal(&error),
+        Err(error) => ServiceResponse::internal_error(&error),
     }
 }
 
-fn no_scope() -> Answer {
-    Answer::error(
+fn missing_scope_response() -> ServiceResponse {
+    ServiceResponse::error(
         StatusCode::BAD_REQUEST,
         "scope_missing",
         "X-Scope is required",
     )
 }
 
-fn client_response(code: StatusCode, checkout: &Checkout) -> Answer {
+fn checkout_response(code: StatusCode, checkout: &Checkout) -> ServiceResponse {
     let body = json!({
         "checkout_id": checkout.id, "saga_id": checkout.saga_id, "order_id": checkout.basket.order_id,
-        "status": checkout.state.for_customers(), "reason": checkout.reason,
+        "status": checkout.state.customer_status_text(), "reason": checkout.reason,
     });
-    Answer::new(code, body)
+    ServiceResponse::new(code, body)
 }
 
-/// The delay before the next attempt. It grows each time, up to a limit.
-pub(super) fn backoff(tries: i32) -> Duration {
-    const FIRST: Duration = Duration::from_millis(250);
-    const LONGEST: Duration = Duration::from_secs(5);
+/// Returns the delay before the next attempt at a checkout step. It grows with each attempt, up to a limit.
+pub(super) fn checkout_retry_backoff(tries: i32) -> Duration {
+    const INITIAL_BACKOFF: Duration = Duration::from_millis(250);
+    const MAX_BACKOFF: Duration = Duration::from_secs(5);
     let doubled = u32::try_from(tries.clamp(0, 16)).unwrap_or(16);
-    FIRST
+    INITIAL_BACKOFF
         .saturating_mul(2_u32.saturating_pow(doubled))
-        .min(LONGEST)
+        .min(MAX_BACKOFF)
 }
 
 #[cfg(test)]
@@ -164,9 +167,9 @@ mod tests {
 
     #[test]
     fn the_pause_grows_to_its_limit() {
-        assert_eq!(backoff(0), Duration::from_millis(250));
-        assert_eq!(backoff(2), Duration::from_secs(1));
-        assert_eq!(backoff(i32::MAX), Duration::from_secs(5));
-        assert_eq!(backoff(-1), Duration::from_millis(250));
+        assert_eq!(checkout_retry_backoff(0), Duration::from_millis(250));
+        assert_eq!(checkout_retry_backoff(2), Duration::from_secs(1));
+        assert_eq!(checkout_retry_backoff(i32::MAX), Duration::from_secs(5));
+        assert_eq!(checkout_retry_backoff(-1), Duration::from_millis(250));
     }
 }

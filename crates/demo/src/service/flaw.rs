@@ -3,7 +3,7 @@
 
 use crate::names;
 
-/// A mistake in the service, its background jobs or its clients.
+/// A deliberate bug that can be turned on in the demo's payment service, its background jobs or its clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flaw {
     /// The service takes a payment without any idempotency key. A client that timed out and tries again pays twice.
@@ -12,8 +12,8 @@ pub enum Flaw {
     /// even an unfinished one. Clients get a 200 with an empty body while the charge is in
     /// progress.
     CheckThenAct,
-    /// The service stores the record only after the charge. Every retry that arrives before then
-    /// charges again.
+    /// The service stores the idempotency record only after the charge. Every retry that arrives before then charges
+    /// again.
     StoredAfter,
     /// The service does not compare a request with the first one that used its key. A client that
     /// asks to pay 250 gets the response for the 100 that it paid before.
@@ -21,11 +21,11 @@ pub enum Flaw {
     /// The fingerprint covers the time of the request. A retry with the same key and the same body gets 422; its client
     /// makes a new key and pays again.
     TightFingerprint,
-    /// A record can never be taken over. If its worker dies, every retry gets a 409 and the
-    /// customer cannot pay.
+    /// An idempotency record can never be taken over. If its worker dies, every retry gets a 409 and the customer
+    /// cannot pay.
     NoLease,
-    /// The lease is half as long as the provider timeout, so a retry takes over the record while
-    /// its first worker is still waiting. Only the provider key prevents a second charge.
+    /// The lease is half as long as the provider timeout, so a retry takes over the idempotency record while its first
+    /// worker is still waiting. Only the provider's idempotency key prevents a second charge.
     ShortLease,
     /// The service sends no idempotency key to the provider, and starts over when it takes over a
     /// record. If a pod dies after the charge, the customer is charged again.
@@ -33,11 +33,11 @@ pub enum Flaw {
     /// When the provider does not answer in time the payment is marked failed. The customer pays again under a new key,
     /// and both charges stand.
     TimeoutAsFailed,
-    /// Records are looked up by key without the scope. A tenant whose key collides with another
-    /// tenant's gets that tenant's response.
+    /// Idempotency records are looked up by key without the scope. A tenant whose key collides with another tenant's
+    /// gets that tenant's response.
     GlobalKey,
-    /// Finished records are removed before the last client has stopped trying. A phone that was offline for two days
-    /// sends its old key, and pays again.
+    /// Completed idempotency records are removed before the last client has stopped retrying. A phone that was offline
+    /// for two days sends its old key, and pays again.
     ShortTtl,
     /// A cron job deletes keys that have been processing for too long, so that clients can start
     /// again. The retry charges again, because the deleted record was the only trace of the first
@@ -48,24 +48,25 @@ pub enum Flaw {
     KeyPerAttempt,
 }
 
-/// The flaws of a service, the jobs beside it and its clients. Most double charges need two of them.
+/// The deliberate bugs of a payment service, its background jobs and its clients. Most double charges need two of them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ServiceBehaviour(pub &'static [Flaw]);
+pub struct ServiceFlawSet(pub &'static [Flaw]);
 
-impl ServiceBehaviour {
+impl ServiceFlawSet {
     /// The correct service, without flaws.
     pub const CORRECT: Self = Self(&[]);
 
-    /// The middleware that most teams write first: check, insert, charge, store.
-    pub const NAIVE: Self = Self(&[
+    /// The flaws of the idempotency middleware that most teams write first. It checks for the key, inserts it, charges
+    /// and stores the result.
+    pub const NAIVE_IDEMPOTENCY: Self = Self(&[
         Flaw::CheckThenAct,
         Flaw::NoLease,
         Flaw::NoFingerprint,
         Flaw::NoProviderKey,
     ]);
 
-    /// [`ServiceBehaviour::NAIVE`], and a cron that removes its stuck keys.
-    pub const NAIVE_WITH_CRON: Self = Self(&[
+    /// The flaws of [`ServiceFlawSet::NAIVE_IDEMPOTENCY`], plus a cron job that deletes stuck idempotency keys.
+    pub const NAIVE_WITH_KEY_DELETING_CRON: Self = Self(&[
         Flaw::CheckThenAct,
         Flaw::NoLease,
         Flaw::NoFingerprint,
@@ -73,19 +74,19 @@ impl ServiceBehaviour {
         Flaw::CronDeletesKeys,
     ]);
 
-    pub(super) fn has(self, flaw: Flaw) -> bool {
+    pub(super) fn has_flaw(self, flaw: Flaw) -> bool {
         self.0.contains(&flaw)
     }
 
     /// Whether the service itself has no flaws, regardless of its clients. Only then does the
     /// database refuse a second succeeded payment for an order, and are payment ids derived from
     /// keys.
-    pub(super) fn serves_correctly(self) -> bool {
+    pub(super) fn has_no_server_flaws(self) -> bool {
         self.0.iter().all(|flaw| *flaw == Flaw::KeyPerAttempt)
     }
 
-    /// Whether the service can recover records whose worker has died.
-    pub(super) fn recovers(self) -> bool {
+    /// Whether the service can recover idempotency records whose worker has died.
+    pub(super) fn can_recover_stuck_records(self) -> bool {
         ![
             Flaw::NoLease,
             Flaw::CheckThenAct,
@@ -93,19 +94,18 @@ impl ServiceBehaviour {
             Flaw::NoKey,
         ]
         .into_iter()
-        .any(|flaw| self.has(flaw))
+        .any(|flaw| self.has_flaw(flaw))
     }
 
     /// Returns the idempotency key to send to the provider, or `None` if this service sends none.
-    pub(super) fn provider_key(self, key: &str) -> Option<&str> {
-        (!self.has(Flaw::NoProviderKey)).then_some(key)
+    pub(super) fn provider_idempotency_key(self, key: &str) -> Option<&str> {
+        (!self.has_flaw(Flaw::NoProviderKey)).then_some(key)
     }
 
-    /// Returns the key that a client sends on `attempt`, counted from 0. `made` is the original
-    /// key.
-    pub fn client_key(self, made: &str, attempt: usize) -> String {
-        if attempt > 0 && self.has(Flaw::KeyPerAttempt) {
-            names::another_key(made, attempt)
+    /// Returns the idempotency key that a client sends on `attempt`, counted from 0. `made` is the original key.
+    pub fn client_key_for_attempt(self, made: &str, attempt: usize) -> String {
+        if attempt > 0 && self.has_flaw(Flaw::KeyPerAttempt) {
+            names::derive_replacement_key(made, attempt)
         } else {
             made.to_owned()
         }

@@ -5,40 +5,51 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use serde_json::json;
 
-use super::answer::Answer;
+use super::answer::ServiceResponse;
 use super::flaw::Flaw;
-use super::gateway::{Called, Charge, Gateway};
+use super::gateway::{Charge, ProviderCallResult, ProviderGateway};
 use super::options::ServiceOptions;
-use super::records::{Guarded, Held, Intent, NotSent, Outcome, Records};
-use super::stall::StallPoint;
+use super::records::{
+    FencedUpdateResult, IncomingPayment, LeasedIdempotencyRecord, NotSent, RecordRepository,
+    StoredPaymentOutcome,
+};
+use super::stall::InjectedHangPoint;
 use crate::clock;
 
-/// What a worker (a pod, a job, the recoverer) needs to carry a payment through.
+/// The database access, provider client and options that a worker needs to process a payment. A worker is a pod, a
+/// background job or the recovery worker.
 #[derive(Debug, Clone)]
-pub(super) struct Flow {
-    pub(super) records: Records,
-    pub(super) gateway: Gateway,
+pub(super) struct PaymentFlow {
+    pub(super) records: RecordRepository,
+    pub(super) gateway: ProviderGateway,
     pub(super) options: Arc<ServiceOptions>,
 }
 
-impl Flow {
-    pub(super) async fn answer(&self, intent: &Intent) -> Result<Answer, sqlx::Error> {
+impl PaymentFlow {
+    pub(super) async fn handle_request(
+        &self,
+        intent: &IncomingPayment,
+    ) -> Result<ServiceResponse, sqlx::Error> {
         if let Some(held) = self.records.claim(intent).await? {
-            return self.fresh(held).await;
+            return self.process_new_payment(held).await;
         }
         let Some(seen) = self.records.see(&intent.scope, &intent.key).await? else {
             // The record was deleted after the claim failed. Let the client retry.
-            return Ok(Answer::in_progress(1));
+            return Ok(ServiceResponse::in_progress_conflict(1));
         };
         let conduct = self.records.conduct;
-        if seen.fingerprint != intent.fingerprint && !conduct.has(Flaw::NoFingerprint) {
-            return Ok(Answer::mismatch());
+        if seen.fingerprint != intent.fingerprint && !conduct.has_flaw(Flaw::NoFingerprint) {
+            return Ok(ServiceResponse::key_reuse_error());
         }
         if let Some((code, body)) = seen.done {
-            return Ok(Answer::replay(code, body, seen.payment));
+            return Ok(ServiceResponse::replay_stored_response(
+                code,
+                body,
+                seen.payment,
+            ));
         }
         if let Some(left) = seen.lease_left {
-            return Ok(Answer::in_progress(left));
+            return Ok(ServiceResponse::in_progress_conflict(left));
         }
         match self
             .records
@@ -46,130 +57,161 @@ impl Flow {
             .await?
         {
             // Without a provider key to look the charge up by, the service charges again.
-            Some(held) if conduct.has(Flaw::NoProviderKey) => self.charge(&held).await,
-            Some(held) => self.recover(&held).await,
-            None => Ok(Answer::in_progress(1)),
+            Some(held) if conduct.has_flaw(Flaw::NoProviderKey) => {
+                self.charge_and_respond(&held).await
+            }
+            Some(held) => self.continue_from_recovery_point(&held).await,
+            None => Ok(ServiceResponse::in_progress_conflict(1)),
         }
     }
 
-    async fn fresh(&self, held: Held) -> Result<Answer, sqlx::Error> {
-        if self.records.conduct.serves_correctly() && self.records.order_is_paid(&held).await? {
-            return self.fail(&held, "order_already_paid", None).await;
+    async fn process_new_payment(
+        &self,
+        held: LeasedIdempotencyRecord,
+    ) -> Result<ServiceResponse, sqlx::Error> {
+        if self.records.conduct.has_no_server_flaws() && self.records.order_is_paid(&held).await? {
+            return self
+                .finish_as_failed(&held, "order_already_paid", None)
+                .await;
         }
-        self.charge(&held).await
+        self.charge_and_respond(&held).await
     }
 
     /// Sends the charge. If it may not be sent, responds with "in progress" or "outcome unknown".
-    pub(super) async fn charge(&self, held: &Held) -> Result<Answer, sqlx::Error> {
-        match self.charge_in_time(held).await? {
+    pub(super) async fn charge_and_respond(
+        &self,
+        held: &LeasedIdempotencyRecord,
+    ) -> Result<ServiceResponse, sqlx::Error> {
+        match self.charge_before_deadline(held).await? {
             Ok(answer) => Ok(answer),
-            Err(NotSent::TooLate) => Ok(Answer::in_progress(1)),
+            Err(NotSent::TooLate) => Ok(ServiceResponse::in_progress_conflict(1)),
             Err(why @ (NotSent::KeyTooOld | NotSent::AskedBefore)) => {
-                self.unknown(held, why.why()).await
+                self.mark_outcome_unknown(held, why.why()).await
             }
         }
     }
 
     /// Sends the charge and stores its outcome. Every attempt uses the same provider key, and
     /// nothing is sent after the lease has expired.
-    pub(super) async fn charge_in_time(
+    pub(super) async fn charge_before_deadline(
         &self,
-        held: &Held,
-    ) -> Result<Result<Answer, NotSent>, sqlx::Error> {
-        match self.call(held).await? {
-            Ok(called) => Ok(Ok(self.conclude(held, called).await?)),
+        held: &LeasedIdempotencyRecord,
+    ) -> Result<Result<ServiceResponse, NotSent>, sqlx::Error> {
+        match self.log_and_send_charge(held).await? {
+            Ok(called) => Ok(Ok(self.apply_provider_result(held, called).await?)),
             Err(why) => Ok(Err(why)),
         }
     }
 
     /// Sends the charge request and logs the call, without storing an outcome for the payment.
-    pub(super) async fn call(&self, held: &Held) -> Result<Result<Called, NotSent>, sqlx::Error> {
+    pub(super) async fn log_and_send_charge(
+        &self,
+        held: &LeasedIdempotencyRecord,
+    ) -> Result<Result<ProviderCallResult, NotSent>, sqlx::Error> {
         let call = match self.records.about_to_charge(held).await? {
             Ok(call) => call,
             Err(why) => return Ok(Err(why)),
         };
         self.options
             .stalls
-            .pass(&held.order, StallPoint::BeforeCall)
+            .hang_if_requested(&held.order, InjectedHangPoint::BeforeCall)
             .await;
         // A worker that was suspended may have lost its lease, and another worker may be charging.
-        let asked = clock::instant();
+        let asked = clock::monotonic_now();
         let left = self.records.time_left(held).await?;
         if left.is_none_or(|left| asked.elapsed() >= left) {
             self.records.close_call(call, "error", None, None).await?;
             return Ok(Err(NotSent::TooLate));
         }
-        let called = self.send(held).await;
+        let called = self.send_charge_request(held).await;
         self.options
             .stalls
-            .pass(&held.order, StallPoint::BeforeSaving)
+            .hang_if_requested(&held.order, InjectedHangPoint::BeforeSaving)
             .await;
         self.records.call_ended(call, &called).await?;
         Ok(Ok(called))
     }
 
-    pub(super) async fn send(&self, held: &Held) -> Called {
+    pub(super) async fn send_charge_request(
+        &self,
+        held: &LeasedIdempotencyRecord,
+    ) -> ProviderCallResult {
         self.gateway
-            .charge(held, self.records.conduct.provider_key(&held.provider_key))
+            .request_charge(
+                held,
+                self.records
+                    .conduct
+                    .provider_idempotency_key(&held.provider_key),
+            )
             .await
     }
 
-    /// Updates the record according to the provider's response.
-    pub(super) async fn conclude(
+    /// Updates the idempotency record and its payment according to the provider's response.
+    pub(super) async fn apply_provider_result(
         &self,
-        held: &Held,
-        called: Called,
-    ) -> Result<Answer, sqlx::Error> {
+        held: &LeasedIdempotencyRecord,
+        called: ProviderCallResult,
+    ) -> Result<ServiceResponse, sqlx::Error> {
         match called {
-            Called::Succeeded(charge)
+            ProviderCallResult::Succeeded(charge)
                 if charge.amount == held.amount && charge.currency == held.currency =>
             {
-                if self.records.charged(held, &charge.id).await? == Guarded::Overtaken {
-                    return Ok(Answer::in_progress(1));
+                if self.records.store_charge_id(held, &charge.id).await?
+                    == FencedUpdateResult::Overtaken
+                {
+                    return Ok(ServiceResponse::in_progress_conflict(1));
                 }
                 self.options
                     .stalls
-                    .pass(&held.order, StallPoint::BeforeFinish)
+                    .hang_if_requested(&held.order, InjectedHangPoint::BeforeFinish)
                     .await;
-                self.succeed(held, charge).await
+                self.finish_as_succeeded(held, charge).await
             }
-            Called::Succeeded(_) => {
-                self.unknown(held, "the provider's charge has a different amount")
+            ProviderCallResult::Succeeded(_) => {
+                self.mark_outcome_unknown(held, "the provider's charge has a different amount")
                     .await
             }
-            Called::Declined { code, charge } => self.fail(held, &code, charge).await,
-            Called::Open { .. } => {
-                self.unknown(held, "the provider's charge is not final yet")
+            ProviderCallResult::Declined { code, charge } => {
+                self.finish_as_failed(held, &code, charge).await
+            }
+            ProviderCallResult::Open { .. } => {
+                self.mark_outcome_unknown(held, "the provider's charge is not final yet")
                     .await
             }
-            Called::Absent => {
-                self.unknown(held, "the provider lists no charge for this payment")
+            ProviderCallResult::Absent => {
+                self.mark_outcome_unknown(held, "the provider lists no charge for this payment")
                     .await
             }
-            Called::TimedOut if self.records.conduct.has(Flaw::TimeoutAsFailed) => {
-                self.fail(held, "provider_timeout", None).await
+            ProviderCallResult::TimedOut
+                if self.records.conduct.has_flaw(Flaw::TimeoutAsFailed) =>
+            {
+                self.finish_as_failed(held, "provider_timeout", None).await
             }
-            Called::TimedOut => {
-                self.unknown(held, "the provider did not respond in time")
+            ProviderCallResult::TimedOut => {
+                self.mark_outcome_unknown(held, "the provider did not respond in time")
                     .await
             }
-            Called::Broken { .. } => {
-                self.unknown(held, "the provider responded with an error")
+            ProviderCallResult::Broken { .. } => {
+                self.mark_outcome_unknown(held, "the provider responded with an error")
                     .await
             }
         }
     }
 
-    async fn succeed(&self, held: &Held, charge: Charge) -> Result<Answer, sqlx::Error> {
+    async fn finish_as_succeeded(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        charge: Charge,
+    ) -> Result<ServiceResponse, sqlx::Error> {
         let body = json!({
             "payment_id": held.payment, "order_id": held.order, "status": "succeeded",
             "amount": held.amount, "currency": held.currency, "charge_id": charge.id,
         });
         let (code, provider_ref) = (StatusCode::CREATED, Some(charge.id));
         match self
-            .finish(
+            .store_outcome_and_respond(
                 held,
-                Outcome {
+                StoredPaymentOutcome {
                     status: "succeeded",
                     reason: None,
                     provider_ref,
@@ -182,27 +224,27 @@ impl Flow {
             // The database refuses a second succeeded payment for the order, so an operator has to
             // decide.
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {
-                self.unknown(held, "the order has another succeeded payment")
+                self.mark_outcome_unknown(held, "the order has another succeeded payment")
                     .await
             }
             answered => answered,
         }
     }
 
-    async fn fail(
+    async fn finish_as_failed(
         &self,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         why: &str,
         provider_ref: Option<String>,
-    ) -> Result<Answer, sqlx::Error> {
+    ) -> Result<ServiceResponse, sqlx::Error> {
         let body = json!({
             "error": {"code": why, "message": "the payment was declined"},
             "payment_id": held.payment, "order_id": held.order, "status": "failed",
         });
         let (code, reason) = (StatusCode::PAYMENT_REQUIRED, Some(why.to_owned()));
-        self.finish(
+        self.store_outcome_and_respond(
             held,
-            Outcome {
+            StoredPaymentOutcome {
                 status: "failed",
                 reason,
                 provider_ref,
@@ -213,21 +255,27 @@ impl Flow {
         .await
     }
 
-    /// Stores the outcome and returns it as the response, unless another worker took the record
-    /// first.
-    pub(super) async fn finish(
+    /// Stores the payment's outcome and returns it as the response, unless another worker took over the idempotency
+    /// record first.
+    pub(super) async fn store_outcome_and_respond(
         &self,
-        held: &Held,
-        outcome: Outcome,
-    ) -> Result<Answer, sqlx::Error> {
-        Ok(match self.records.finish(held, &outcome).await? {
-            Guarded::Changed => Answer::stored(outcome.code, outcome.body, &held.payment),
-            Guarded::Overtaken => Answer::in_progress(1),
+        held: &LeasedIdempotencyRecord,
+        outcome: StoredPaymentOutcome,
+    ) -> Result<ServiceResponse, sqlx::Error> {
+        Ok(match self.records.finish_payment(held, &outcome).await? {
+            FencedUpdateResult::Changed => {
+                ServiceResponse::for_newly_stored_outcome(outcome.code, outcome.body, &held.payment)
+            }
+            FencedUpdateResult::Overtaken => ServiceResponse::in_progress_conflict(1),
         })
     }
 
-    pub(super) async fn unknown(&self, held: &Held, why: &str) -> Result<Answer, sqlx::Error> {
-        self.records.unknown(held, why).await?;
-        Ok(Answer::unknown(&held.payment))
+    pub(super) async fn mark_outcome_unknown(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        why: &str,
+    ) -> Result<ServiceResponse, sqlx::Error> {
+        self.records.mark_payment_unknown(held, why).await?;
+        Ok(ServiceResponse::outcome_unknown_error(&held.payment))
     }
 }

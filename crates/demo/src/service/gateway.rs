@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::records::Held;
+use super::records::LeasedIdempotencyRecord;
 use crate::{LabError, http};
 
 /// A charge as the provider reports it. Amounts are in minor units.
@@ -35,7 +35,7 @@ pub(super) struct Charge {
 
 /// The result of a call to the provider.
 #[derive(Debug, Clone)]
-pub(super) enum Called {
+pub(super) enum ProviderCallResult {
     Succeeded(Charge),
     /// A final decline, with the charge's id if there is one.
     Declined {
@@ -47,9 +47,9 @@ pub(super) enum Called {
         http: StatusCode,
         charge: Option<String>,
     },
-    /// A strongly consistent list has no such charge.
+    /// The provider's strongly consistent list of charges has no such charge.
     Absent,
-    /// No response within the timeout.
+    /// The provider did not respond within the timeout.
     TimedOut,
     /// A connection reset, a 5xx status or an invalid response.
     Broken {
@@ -57,9 +57,9 @@ pub(super) enum Called {
     },
 }
 
-impl Called {
+impl ProviderCallResult {
     /// Returns the value for `provider_calls.outcome`.
-    pub(super) fn outcome(&self) -> &'static str {
+    pub(super) fn outcome_label(&self) -> &'static str {
         match self {
             Self::Succeeded(_) | Self::Open { .. } | Self::Absent => "ok",
             Self::Declined { .. } => "declined",
@@ -79,7 +79,7 @@ impl Called {
         status.map(|status| i32::from(status.as_u16()))
     }
 
-    pub(super) fn charge(&self) -> Option<&str> {
+    pub(super) fn charge_id(&self) -> Option<&str> {
         match self {
             Self::Succeeded(charge) => Some(&charge.id),
             Self::Declined { charge, .. } | Self::Open { charge, .. } => charge.as_deref(),
@@ -90,40 +90,44 @@ impl Called {
 
 /// A provider client with the service's timeout.
 #[derive(Debug, Clone)]
-pub(super) struct Gateway {
+pub(super) struct ProviderGateway {
     pub(super) client: reqwest::Client,
     pub(super) base: String,
     timeout: Duration,
 }
 
 #[derive(Debug, Deserialize)]
-struct Page {
+struct ChargeListPage {
     data: Vec<Charge>,
     has_more: bool,
 }
 
 #[derive(Debug, Deserialize)]
-struct Refusal {
-    error: RefusalBody,
+struct DeclineResponse {
+    error: DeclineDetails,
 }
 
 #[derive(Debug, Deserialize)]
-struct RefusalBody {
+struct DeclineDetails {
     code: String,
     charge: Option<Charge>,
 }
 
-impl Gateway {
+impl ProviderGateway {
     pub(super) fn new(base: &str, who: &str, timeout: Duration) -> Result<Self, LabError> {
         Ok(Self {
-            client: http::client(&format!("payment-service/{who}"))?,
+            client: http::loopback_http_client(&format!("payment-service/{who}"))?,
             base: base.to_owned(),
             timeout,
         })
     }
 
     /// Requests a charge, with `provider_key` as its idempotency key if there is one.
-    pub(super) async fn charge(&self, held: &Held, provider_key: Option<&str>) -> Called {
+    pub(super) async fn request_charge(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        provider_key: Option<&str>,
+    ) -> ProviderCallResult {
         let request = self.client.post(format!("{}/v1/charges", self.base)).json(&json!({
             "order_id": held.order, "reference": held.payment, "amount": held.amount, "currency": held.currency,
         }));
@@ -135,95 +139,114 @@ impl Gateway {
             let answer = request.timeout(self.timeout).send().await?;
             let http = answer.status();
             Ok::<_, reqwest::Error>(match http {
-                StatusCode::OK | StatusCode::CREATED => judge(answer.json().await?, http),
+                StatusCode::OK | StatusCode::CREATED => classify_charge(answer.json().await?, http),
                 StatusCode::PAYMENT_REQUIRED => {
-                    let Refusal { error } = answer.json().await?;
-                    Called::Declined {
+                    let DeclineResponse { error } = answer.json().await?;
+                    ProviderCallResult::Declined {
                         code: error.code,
                         charge: error.charge.map(|charge| charge.id),
                     }
                 }
-                StatusCode::CONFLICT => Called::Open { http, charge: None },
-                _ => Called::Broken { http: Some(http) },
+                StatusCode::CONFLICT => ProviderCallResult::Open { http, charge: None },
+                _ => ProviderCallResult::Broken { http: Some(http) },
             })
         };
-        called.await.unwrap_or_else(|error| lost(&error))
+        called
+            .await
+            .unwrap_or_else(|error| classify_transport_error(&error))
     }
 
     /// Looks a charge up by `field`, which is `idempotency_key` or `reference`.
-    pub(super) async fn look_up(&self, field: &str, value: &str) -> Called {
-        match self.list(field, value).await {
+    pub(super) async fn look_up_charge_by_field(
+        &self,
+        field: &str,
+        value: &str,
+    ) -> ProviderCallResult {
+        match self.list_charges(field, value).await {
             // With several matching charges, leave the outcome open instead of picking one.
-            Ok(Page { data, .. }) if data.len() > 1 => Called::Open {
+            Ok(ChargeListPage { data, .. }) if data.len() > 1 => ProviderCallResult::Open {
                 http: StatusCode::OK,
                 charge: None,
             },
-            Ok(Page { data, .. }) => data
+            Ok(ChargeListPage { data, .. }) => data
                 .into_iter()
                 .next()
-                .map_or(Called::Absent, |charge| judge(charge, StatusCode::OK)),
+                .map_or(ProviderCallResult::Absent, |charge| {
+                    classify_charge(charge, StatusCode::OK)
+                }),
             Err(called) => called,
         }
     }
 
     /// Looks a charge up by its provider id.
-    pub(super) async fn verify(&self, provider_ref: &str) -> Called {
-        self.read(provider_ref)
-            .await
-            .map_or_else(|called| called, |charge| judge(charge, StatusCode::OK))
+    pub(super) async fn look_up_by_provider_id(&self, provider_ref: &str) -> ProviderCallResult {
+        self.fetch_charge(provider_ref).await.map_or_else(
+            |called| called,
+            |charge| classify_charge(charge, StatusCode::OK),
+        )
     }
 
-    async fn read(&self, provider_ref: &str) -> Result<Charge, Called> {
-        self.ask(
+    async fn fetch_charge(&self, provider_ref: &str) -> Result<Charge, ProviderCallResult> {
+        self.fetch_json(
             self.client
                 .get(format!("{}/v1/charges/{provider_ref}", self.base)),
         )
         .await
     }
 
-    async fn list(&self, field: &str, value: &str) -> Result<Page, Called> {
+    async fn list_charges(
+        &self,
+        field: &str,
+        value: &str,
+    ) -> Result<ChargeListPage, ProviderCallResult> {
         let list = self.client.get(format!("{}/v1/charges", self.base));
-        self.ask(list.query(&[(field, value), ("limit", "100")]))
+        self.fetch_json(list.query(&[(field, value), ("limit", "100")]))
             .await
     }
 
     /// Sends a request. Any response other than a 200 with a valid body is an error.
-    async fn ask<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T, Called> {
+    async fn fetch_json<T: DeserializeOwned>(
+        &self,
+        request: RequestBuilder,
+    ) -> Result<T, ProviderCallResult> {
         let answer = request
             .timeout(self.timeout)
             .send()
             .await
-            .map_err(|error| lost(&error))?;
+            .map_err(|error| classify_transport_error(&error))?;
         match answer.status() {
-            StatusCode::OK => answer.json().await.map_err(|error| lost(&error)),
-            other => Err(Called::Broken { http: Some(other) }),
+            StatusCode::OK => answer
+                .json()
+                .await
+                .map_err(|error| classify_transport_error(&error)),
+            other => Err(ProviderCallResult::Broken { http: Some(other) }),
         }
     }
 }
 
-/// Converts a charge's current status into the result of the call.
-pub(super) fn judge(charge: Charge, http: StatusCode) -> Called {
+/// Converts a charge's current status into the result of a provider call.
+pub(super) fn classify_charge(charge: Charge, http: StatusCode) -> ProviderCallResult {
     match charge.status.as_str() {
-        "succeeded" => Called::Succeeded(charge),
-        "failed" => Called::Declined {
+        "succeeded" => ProviderCallResult::Succeeded(charge),
+        "failed" => ProviderCallResult::Declined {
             code: charge.failure_code.unwrap_or_else(|| "declined".to_owned()),
             charge: Some(charge.id),
         },
-        "canceled" => Called::Declined {
+        "canceled" => ProviderCallResult::Declined {
             code: "canceled".to_owned(),
             charge: Some(charge.id),
         },
-        _ => Called::Open {
+        _ => ProviderCallResult::Open {
             http,
             charge: Some(charge.id),
         },
     }
 }
 
-fn lost(error: &reqwest::Error) -> Called {
+fn classify_transport_error(error: &reqwest::Error) -> ProviderCallResult {
     if error.is_timeout() {
-        Called::TimedOut
+        ProviderCallResult::TimedOut
     } else {
-        Called::Broken { http: None }
+        ProviderCallResult::Broken { http: None }
     }
 }

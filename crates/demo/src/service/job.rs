@@ -14,42 +14,42 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
-use super::flow::Flow;
-use super::options::Job;
-use super::records::Records;
+use super::flow::PaymentFlow;
+use super::options::BackgroundJob;
+use super::records::RecordRepository;
 use crate::LabError;
-use crate::task::Task;
+use crate::task::AbortOnDropTask;
 
-fn routine(job: Job) -> Routine {
+fn job_definition(job: BackgroundJob) -> JobDefinition {
     match job {
-        Job::Relay => relay::JOB,
-        Job::Inbox => inbox::JOB,
-        Job::Checkout => checkout::JOB,
-        Job::Reconcile => reconcile::JOB,
-        Job::Cron => cron::JOB,
+        BackgroundJob::Relay => relay::JOB,
+        BackgroundJob::Inbox => inbox::JOB,
+        BackgroundJob::Checkout => checkout::JOB,
+        BackgroundJob::Reconcile => reconcile::JOB,
+        BackgroundJob::Cron => cron::JOB,
     }
 }
 
-struct Routine {
-    /// The name of the job in the tables.
+struct JobDefinition {
+    /// The name under which the background job appears in the database tables.
     name: &'static str,
-    /// The pause between two passes.
+    /// The pause between two runs of the background job.
     every: Duration,
-    pass: for<'a> fn(&'a Flow) -> BoxFuture<'a, Result<JobReport, LabError>>,
+    pass: for<'a> fn(&'a PaymentFlow) -> BoxFuture<'a, Result<JobRunSummary, LabError>>,
 }
 
-/// What one pass did.
+/// The result of one run of a background job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct JobReport {
-    /// The number of items that the pass examined.
+pub struct JobRunSummary {
+    /// The number of rows or events that this run of the job examined.
     pub seen: usize,
-    /// How many of them it changed.
+    /// The number of rows or events that this run of the job changed.
     pub changed: usize,
 }
 
-impl JobReport {
-    /// Builds the report of a pass that changed every row that it examined.
-    fn changed(rows: u64) -> Self {
+impl JobRunSummary {
+    /// Builds the summary of a job run that changed every row that it examined.
+    fn from_changed_row_count(rows: u64) -> Self {
         let rows = usize::try_from(rows).unwrap_or(usize::MAX);
         Self {
             seen: rows,
@@ -60,26 +60,26 @@ impl JobReport {
 
 /// Runs a service's background jobs, either periodically or one pass at a time. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Jobs {
-    flow: Flow,
+pub struct BackgroundJobRunner {
+    flow: PaymentFlow,
 }
 
-impl Jobs {
-    pub(super) fn new(flow: Flow) -> Self {
+impl BackgroundJobRunner {
+    pub(super) fn new(flow: PaymentFlow) -> Self {
         Self { flow }
     }
 
-    pub(super) fn records(&self) -> &Records {
+    pub(super) fn record_repository(&self) -> &RecordRepository {
         &self.flow.records
     }
 
     /// Starts the configured jobs. Each runs until its task is dropped.
-    pub(super) fn start(&self) -> Vec<Task> {
+    pub(super) fn start(&self) -> Vec<AbortOnDropTask> {
         self.flow
             .options
             .jobs
             .iter()
-            .map(|job| Task::spawn(self.clone().run_periodically(*job)))
+            .map(|job| AbortOnDropTask::spawn(self.clone().run_periodically(*job)))
             .collect()
     }
 
@@ -87,18 +87,18 @@ impl Jobs {
     ///
     /// # Errors
     /// Returns database and HTTP errors. Work that the pass has completed is not rolled back.
-    pub async fn run(&self, job: Job) -> Result<JobReport, LabError> {
-        let (mut flow, job) = (self.flow.clone(), routine(job));
+    pub async fn run_once(&self, job: BackgroundJob) -> Result<JobRunSummary, LabError> {
+        let (mut flow, job) = (self.flow.clone(), job_definition(job));
         job.name.clone_into(&mut flow.records.who);
         (job.pass)(&flow).await
     }
 
-    async fn run_periodically(self, job: Job) {
+    async fn run_periodically(self, job: BackgroundJob) {
         loop {
-            if let Err(error) = self.run(job).await {
+            if let Err(error) = self.run_once(job).await {
                 tracing::debug!(?job, %error, "a run of a background job failed");
             }
-            tokio::time::sleep(routine(job).every).await;
+            tokio::time::sleep(job_definition(job).every).await;
         }
     }
 }

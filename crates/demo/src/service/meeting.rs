@@ -7,20 +7,20 @@ use tokio::sync::Barrier;
 
 use crate::locked::Locked;
 
-/// The barrier of each order, shared by all pods of a service.
+/// The barrier of each order, which makes concurrent requests race. All pods of a service share them.
 #[derive(Debug, Clone, Default)]
 pub struct RaceBarriers(Arc<Locked<HashMap<String, Arc<Barrier>>>>);
 
 impl RaceBarriers {
-    /// Makes requests for `order` wait after their check until `many` of them have reached that
-    /// point.
-    pub fn call(&self, order: &str, many: usize) {
+    /// Makes requests for `order` wait after they have checked the idempotency key, until `many` of them have reached
+    /// that point.
+    pub fn set_barrier(&self, order: &str, many: usize) {
         self.0
-            .with(|all| all.insert(order.to_owned(), Arc::new(Barrier::new(many))));
+            .with_lock(|all| all.insert(order.to_owned(), Arc::new(Barrier::new(many))));
     }
 
-    pub(super) async fn attend(&self, order: &str) {
-        if let Some(barrier) = self.0.with(|all| all.get(order).cloned()) {
+    pub(super) async fn wait_at_barrier(&self, order: &str) {
+        if let Some(barrier) = self.0.with_lock(|all| all.get(order).cloned()) {
             barrier.wait().await;
         }
     }

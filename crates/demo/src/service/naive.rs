@@ -4,57 +4,71 @@
 use axum::http::StatusCode;
 use serde_json::{Value, json};
 
-use super::answer::Answer;
+use super::answer::ServiceResponse;
 use super::flaw::Flaw;
-use super::flow::Flow;
-use super::gateway::Called;
-use super::records::{Intent, Outcome};
+use super::flow::PaymentFlow;
+use super::gateway::ProviderCallResult;
+use super::records::{IncomingPayment, StoredPaymentOutcome};
 
-/// Handles a request according to the service's flaws.
-pub(super) async fn answer(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx::Error> {
+/// Handles a payment request with the deliberate bugs that are turned on in this service.
+pub(super) async fn handle_request_with_flaws(
+    flow: &PaymentFlow,
+    intent: &IncomingPayment,
+) -> Result<ServiceResponse, sqlx::Error> {
     let conduct = flow.records.conduct;
-    if conduct.has(Flaw::NoKey) {
-        return pay(flow, intent)
+    if conduct.has_flaw(Flaw::NoKey) {
+        return charge_without_idempotency_record(flow, intent)
             .await
-            .map(|outcome| client_response(outcome, intent));
+            .map(|outcome| response_for_outcome(outcome, intent));
     }
     let (looks, stored_after) = (
-        conduct.has(Flaw::CheckThenAct),
-        conduct.has(Flaw::StoredAfter),
+        conduct.has_flaw(Flaw::CheckThenAct),
+        conduct.has_flaw(Flaw::StoredAfter),
     );
     if !looks && !stored_after {
-        return flow.answer(intent).await;
+        return flow.handle_request(intent).await;
     }
     // This imitates `if (existing) return existing.response`, which is empty for an unfinished
     // record.
     if let Some(seen) = flow.records.see(&intent.scope, &intent.key).await? {
         let (code, body) = seen.done.unwrap_or((StatusCode::OK, Value::Null));
-        return Ok(Answer::replay(code, body, seen.payment));
+        return Ok(ServiceResponse::replay_stored_response(
+            code,
+            body,
+            seen.payment,
+        ));
     }
     // Wait here until the concurrent requests have passed the same check.
-    flow.options.meetings.attend(&intent.order).await;
+    flow.options.meetings.wait_at_barrier(&intent.order).await;
     if stored_after {
-        let outcome = pay(flow, intent).await?;
+        let outcome = charge_without_idempotency_record(flow, intent).await?;
         flow.records.store_done(intent, &outcome).await?;
-        return Ok(client_response(outcome, intent));
+        return Ok(response_for_outcome(outcome, intent));
     }
-    insert_and_charge(flow, intent).await
+    insert_record_and_charge(flow, intent).await
 }
 
-fn client_response(outcome: Outcome, intent: &Intent) -> Answer {
-    Answer::stored(outcome.code, outcome.body, &intent.payment)
+fn response_for_outcome(
+    outcome: StoredPaymentOutcome,
+    intent: &IncomingPayment,
+) -> ServiceResponse {
+    ServiceResponse::for_newly_stored_outcome(outcome.code, outcome.body, &intent.payment)
 }
 
-/// Inserts, charges and stores. A timeout is an error that leaves the record unchanged.
-async fn insert_and_charge(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx::Error> {
+/// Inserts the idempotency record, charges the customer and stores the outcome. A timeout is an error that leaves the
+/// record unchanged.
+async fn insert_record_and_charge(
+    flow: &PaymentFlow,
+    intent: &IncomingPayment,
+) -> Result<ServiceResponse, sqlx::Error> {
     let Some(held) = flow.records.claim(intent).await? else {
-        return Ok(Answer::in_progress(1));
+        return Ok(ServiceResponse::in_progress_conflict(1));
     };
-    let Ok(called) = flow.call(&held).await? else {
-        return Ok(Answer::in_progress(1));
+    let Ok(called) = flow.log_and_send_charge(&held).await? else {
+        return Ok(ServiceResponse::in_progress_conflict(1));
     };
-    let Called::Succeeded(charge) = called else {
-        return Ok(Answer::error(
+    let ProviderCallResult::Succeeded(charge) = called else {
+        return Ok(ServiceResponse::error(
             StatusCode::INTERNAL_SERVER_ERROR,
             "internal",
             "ETIMEDOUT",
@@ -62,27 +76,35 @@ async fn insert_and_charge(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
     };
     let body = json!({"id": charge.id, "amount": charge.amount, "currency": charge.currency});
     let (code, provider_ref) = (StatusCode::OK, Some(charge.id));
-    let outcome = Outcome {
+    let outcome = StoredPaymentOutcome {
         status: "succeeded",
         reason: None,
         provider_ref,
         code,
         body,
     };
-    flow.records.finish(&held, &outcome).await?;
-    Ok(client_response(outcome, intent))
+    flow.records.finish_payment(&held, &outcome).await?;
+    Ok(response_for_outcome(outcome, intent))
 }
 
 /// Charges without an idempotency record, and stores the outcome that the provider reports.
-async fn pay(flow: &Flow, intent: &Intent) -> Result<Outcome, sqlx::Error> {
+async fn charge_without_idempotency_record(
+    flow: &PaymentFlow,
+    intent: &IncomingPayment,
+) -> Result<StoredPaymentOutcome, sqlx::Error> {
     let (held, call) = flow.records.open_bare(intent).await?;
-    let called = flow.send(&held).await;
+    let called = flow.send_charge_request(&held).await;
     flow.records.call_ended(call, &called).await?;
-    let provider_ref = called.charge().map(str::to_owned);
+    let provider_ref = called.charge_id().map(str::to_owned);
     let (code, status, reason) = match called {
-        Called::Succeeded(_) => (StatusCode::CREATED, "succeeded", None),
-        Called::Declined { code, .. } => (StatusCode::PAYMENT_REQUIRED, "failed", Some(code)),
-        Called::Open { .. } | Called::Absent | Called::TimedOut | Called::Broken { .. } => (
+        ProviderCallResult::Succeeded(_) => (StatusCode::CREATED, "succeeded", None),
+        ProviderCallResult::Declined { code, .. } => {
+            (StatusCode::PAYMENT_REQUIRED, "failed", Some(code))
+        }
+        ProviderCallResult::Open { .. }
+        | ProviderCallResult::Absent
+        | ProviderCallResult::TimedOut
+        | ProviderCallResult::Broken { .. } => (
             StatusCode::INTERNAL_SERVER_ERROR,
             "unknown",
             Some("the provider reported no result".to_owned()),
@@ -92,7 +114,7 @@ async fn pay(flow: &Flow, intent: &Intent) -> Result<Outcome, sqlx::Error> {
         "payment_id": held.payment, "order_id": held.order, "status": status,
         "amount": held.amount, "currency": held.currency, "charge_id": provider_ref,
     });
-    let outcome = Outcome {
+    let outcome = StoredPaymentOutcome {
         status,
         reason,
         provider_ref,

@@ -5,68 +5,68 @@ use std::time::Duration;
 
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 
-use super::flaw::{Flaw, ServiceBehaviour};
-use super::flow::Flow;
-use super::gateway::Gateway;
+use super::flaw::{Flaw, ServiceFlawSet};
+use super::flow::PaymentFlow;
+use super::gateway::ProviderGateway;
 use super::meeting::RaceBarriers;
-use super::records::Records;
-use super::stall::Stalls;
+use super::records::RecordRepository;
+use super::stall::HangInjector;
 use crate::{LabError, policy};
-use payments::policy::{Policy, ProviderTerms};
+use payments::policy::{Policy, ProviderGuarantees};
 use payments::time::Seconds;
 
 /// The name of the demo's provider in every table.
-pub const PROVIDER: &str = "labpay";
+pub const DEMO_PROVIDER_NAME: &str = "labpay";
 
-/// Whether stuck records are recovered without a person.
+/// Whether the service recovers stuck payments automatically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Recoverer {
-    /// The recoverer checks expired leases every five seconds, and serves retry requests.
+pub enum RecoveryWorkerMode {
+    /// The recovery worker checks expired leases every five seconds, and serves operators' retry requests.
     On,
-    /// The periodic pass is turned off, and `service_events` records by whom and why. Retry
-    /// requests are still served.
+    /// The recovery worker's periodic pass is turned off, and `service_events` records by whom and why. Operators'
+    /// retry requests are still served.
     Off {
         /// The reason that is recorded in `service_events`.
         why: &'static str,
     },
-    /// The recoverer is not running, so no retry request is served.
+    /// The recovery worker is not running, so no retry request is served.
     Down {
         /// The reason that is recorded in `service_events`.
         why: &'static str,
     },
 }
 
-/// How a service behaves.
+/// The configuration of the demo's payment service.
 #[derive(Debug, Clone)]
 pub struct ServiceOptions {
-    /// How many pods, named `pod-a`, `pod-b` …
+    /// The number of pods, which are named `pod-a`, `pod-b` and so on.
     pub pods: usize,
-    /// The duration of a lease. It is always longer than the provider timeout.
+    /// The duration of a worker's lease on an idempotency record. It is always longer than the provider timeout.
     pub lease: Duration,
     /// How long a pod waits for the provider.
     pub provider_timeout: Duration,
-    /// Whether stuck records are recovered without a person.
-    pub recoverer: Recoverer,
+    /// Whether the service recovers stuck payments automatically.
+    pub recoverer: RecoveryWorkerMode,
     /// The number of recoverer tasks that share the periodic pass over expired leases.
     pub recovery_workers: usize,
     /// The recoverer's connection options, or `None` to use those of the pods.
     pub recoverer_as: Option<PgConnectOptions>,
-    /// The policy that the recoverer follows.
+    /// The recovery policy that the service's recovery worker follows.
     pub policy: Policy,
-    /// The provider's guarantees.
-    pub terms: ProviderTerms,
-    /// Connections of each pod, all opened at the start.
+    /// The provider's guarantees, such as how long it keeps idempotency keys.
+    pub terms: ProviderGuarantees,
+    /// The number of database connections of each pod, which are all opened at startup.
     pub connections: u32,
     /// The background jobs that run periodically.
-    pub jobs: Vec<Job>,
-    /// Base URL of the carrier; without one no checkout ever ships.
+    pub jobs: Vec<BackgroundJob>,
+    /// The base URL of the shipping carrier. Without one, no checkout ever ships.
     pub carrier: Option<String>,
-    /// The service's flaws, if any.
-    pub conduct: ServiceBehaviour,
+    /// The service's deliberate bugs, if any.
+    pub conduct: ServiceFlawSet,
     /// The barriers that make concurrent requests race in a flawed service.
     pub meetings: RaceBarriers,
     /// The points at which workers can be made to hang.
-    pub stalls: Stalls,
+    pub stalls: HangInjector,
 }
 
 impl Default for ServiceOptions {
@@ -75,26 +75,26 @@ impl Default for ServiceOptions {
             pods: 2,
             lease: Duration::from_secs(10),
             provider_timeout: Duration::from_secs(2),
-            recoverer: Recoverer::On,
+            recoverer: RecoveryWorkerMode::On,
             recovery_workers: 1,
             recoverer_as: None,
-            policy: policy::policy(),
-            terms: policy::terms(),
+            policy: policy::demo_recovery_policy(),
+            terms: policy::demo_provider_guarantees(),
             connections: 8,
-            jobs: vec![Job::Relay, Job::Cron],
+            jobs: vec![BackgroundJob::Relay, BackgroundJob::Cron],
             carrier: None,
-            conduct: ServiceBehaviour::CORRECT,
+            conduct: ServiceFlawSet::CORRECT,
             meetings: RaceBarriers::default(),
-            stalls: Stalls::default(),
+            stalls: HangInjector::default(),
         }
     }
 }
 
 impl ServiceOptions {
-    /// Turns the recoverer off if the service's flaws rule out taking over records.
-    pub(super) fn disable_unsupported_recoverer(mut self) -> Self {
-        if !self.conduct.recovers() {
-            self.recoverer = Recoverer::Down {
+    /// Turns the recovery worker off if the service's deliberate bugs rule out taking over idempotency records.
+    pub(super) fn disable_recovery_if_unsupported(mut self) -> Self {
+        if !self.conduct.can_recover_stuck_records() {
+            self.recoverer = RecoveryWorkerMode::Down {
                 why: "this service has no recoverer",
             };
         }
@@ -104,39 +104,44 @@ impl ServiceOptions {
 
 /// A background job of the service.
 #[derive(Debug, Clone, Copy)]
-pub enum Job {
-    /// Publishes the outbox.
+pub enum BackgroundJob {
+    /// The job that publishes the events in the outbox table.
     Relay,
     /// Applies the webhooks that could not be applied when they came.
     Inbox,
-    /// Advances checkouts, and rolls back those that fail before their pivot.
+    /// The job that advances checkout sagas, and rolls back those that fail before the payment is captured.
     Checkout,
     /// Imports the provider's settlement reports.
     Reconcile,
-    /// Deletes records if a flaw requires it. The correct service deletes none.
+    /// The job that deletes idempotency records if a deliberate bug requires it. The correct service deletes none.
     Cron,
 }
 
-/// What every worker of a service is started with: a pod, the jobs, the recoverer.
+/// The configuration with which every worker of the service is started: each pod, the background jobs and the recovery
+/// worker.
 #[derive(Debug, Clone)]
-pub(super) struct Setup {
+pub(super) struct ServiceWorkerConfig {
     pub(super) database: PgConnectOptions,
     /// The provider's base URL.
     pub(super) provider: String,
     pub(super) options: Arc<ServiceOptions>,
 }
 
-impl Setup {
+impl ServiceWorkerConfig {
     /// Connects the worker `who` to the database and the provider.
-    pub(super) async fn worker(&self, who: &str, pool: PgPoolOptions) -> Result<Flow, LabError> {
+    pub(super) async fn connect_worker(
+        &self,
+        who: &str,
+        pool: PgPoolOptions,
+    ) -> Result<PaymentFlow, LabError> {
         let options = &self.options;
         let (timeout, margin) = (options.provider_timeout, options.policy.key_margin.0);
-        let lease = if options.conduct.has(Flaw::ShortLease) {
+        let lease = if options.conduct.has_flaw(Flaw::ShortLease) {
             timeout / 2
         } else {
             options.lease
         };
-        let records = Records {
+        let records = RecordRepository {
             pool: pool
                 .connect_with(self.database.clone().application_name(who))
                 .await?,
@@ -149,9 +154,9 @@ impl Setup {
                 .key_retention
                 .map(|kept| Seconds(kept.0.saturating_sub(margin))),
         };
-        Ok(Flow {
+        Ok(PaymentFlow {
             records,
-            gateway: Gateway::new(&self.provider, who, timeout)?,
+            gateway: ProviderGateway::new(&self.provider, who, timeout)?,
             options: Arc::clone(options),
         })
     }

@@ -8,7 +8,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 
 use super::api;
-use super::options::Setup;
+use super::options::ServiceWorkerConfig;
 use crate::LabError;
 
 /// A pod of the payment service. Its tasks run on their own runtime, so killing it drops each of
@@ -17,12 +17,12 @@ use crate::LabError;
 pub struct Pod {
     name: String,
     address: SocketAddr,
-    setup: Setup,
+    setup: ServiceWorkerConfig,
     runtime: Option<Runtime>,
 }
 
 impl Pod {
-    pub(super) async fn start(name: String, setup: Setup) -> Result<Self, LabError> {
+    pub(super) async fn start(name: String, setup: ServiceWorkerConfig) -> Result<Self, LabError> {
         let anywhere = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let mut pod = Self {
             name,
@@ -30,7 +30,7 @@ impl Pod {
             setup,
             runtime: None,
         };
-        pod.run().await?;
+        pod.start_or_restart().await?;
         Ok(pod)
     }
 
@@ -46,14 +46,18 @@ impl Pod {
     }
 
     /// Starts the pod. A restarted pod keeps its address.
-    pub(super) async fn run(&mut self) -> Result<(), LabError> {
+    pub(super) async fn start_or_restart(&mut self) -> Result<(), LabError> {
         self.kill();
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name(&self.name)
             .enable_all()
             .build()?;
-        let serving = runtime.spawn(serve(self.name.clone(), self.address, self.setup.clone()));
+        let serving = runtime.spawn(start_pod_http_server(
+            self.name.clone(),
+            self.address,
+            self.setup.clone(),
+        ));
         // Store the runtime first, so that the pod shuts it down even if the next step fails.
         self.runtime = Some(runtime);
         self.address = serving
@@ -71,7 +75,11 @@ impl Drop for Pod {
 
 /// Opens the connections and the listener, spawns the server on the pod's runtime, and returns its
 /// address.
-async fn serve(name: String, address: SocketAddr, setup: Setup) -> Result<SocketAddr, LabError> {
+async fn start_pod_http_server(
+    name: String,
+    address: SocketAddr,
+    setup: ServiceWorkerConfig,
+) -> Result<SocketAddr, LabError> {
     let connections = setup.options.connections;
     let pool = PgPoolOptions::new()
         .max_connections(connections)
@@ -79,14 +87,14 @@ async fn serve(name: String, address: SocketAddr, setup: Setup) -> Result<Socket
         .acquire_timeout(Duration::from_secs(30))
         .idle_timeout(None)
         .max_lifetime(None);
-    let flow = setup.worker(&name, pool).await?;
+    let flow = setup.connect_worker(&name, pool).await?;
     // Every connection is opened now: a cold pool lets requests trickle in one by one and hides races.
     let mut held = Vec::new();
     for _ in 0..connections {
         held.push(flow.records.pool.acquire().await?);
     }
     drop(held);
-    let listener = bind(address).await?;
+    let listener = bind_with_retries(address).await?;
     let address = listener.local_addr()?;
     tokio::spawn(async move {
         axum::serve(listener, api::router(flow)).await.ok();
@@ -95,7 +103,7 @@ async fn serve(name: String, address: SocketAddr, setup: Setup) -> Result<Socket
 }
 
 /// Binds the address, retrying for five seconds because a killed pod may not have freed it yet.
-async fn bind(address: SocketAddr) -> Result<TcpListener, std::io::Error> {
+async fn bind_with_retries(address: SocketAddr) -> Result<TcpListener, std::io::Error> {
     for _ in 0..50 {
         if let Ok(listener) = TcpListener::bind(address).await {
             return Ok(listener);

@@ -17,14 +17,14 @@ use serde_json::Value;
 use sqlx::postgres::{PgArguments, PgPool, PgQueryResult, Postgres};
 use sqlx::query::Query;
 
-use super::flaw::ServiceBehaviour;
+use super::flaw::ServiceFlawSet;
 use payments::time::{Instant, Seconds};
 
 pub(super) use calls::NotSent;
 pub(super) use retry_request::{Ending, RetryRequest, Take};
 pub(super) use turns::TABLES as RECOVERY_TURNS;
 
-/// The last recovery point that an operation has stored.
+/// The last recovery point that was stored in a payment's idempotency record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 pub(super) enum Reached {
@@ -33,9 +33,9 @@ pub(super) enum Reached {
     Charged,
 }
 
-/// A record this worker holds the lease of.
+/// An idempotency record whose lease this worker holds.
 #[derive(Debug, Clone, sqlx::FromRow)]
-pub(super) struct Held {
+pub(super) struct LeasedIdempotencyRecord {
     pub(super) scope: String,
     pub(super) key: String,
     pub(super) attempt: i32,
@@ -50,15 +50,15 @@ pub(super) struct Held {
     /// The idempotency key for the provider. It is empty if the service sends none.
     pub(super) provider_key: String,
     pub(super) provider_ref: Option<String>,
-    /// The time until which a retry request allows a charge. With `None`, only the lease and the
-    /// key's age set a limit.
+    /// The time until which an operator's retry request allows a charge. With `None`, only the lease and the age of the
+    /// idempotency key set a limit.
     pub(super) not_after: Option<Instant>,
 }
 
-impl Held {
+impl LeasedIdempotencyRecord {
     /// Builds a query with the record's scope bound to `$1`, its key to `$2` and the leased attempt
     /// to `$3`.
-    fn query(&self, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
+    fn query_with_lease_params(&self, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
         sqlx::query(sql)
             .bind(&self.scope)
             .bind(&self.key)
@@ -68,7 +68,7 @@ impl Held {
 
 /// The existing idempotency record of a key.
 #[derive(Debug)]
-pub(super) struct ExistingRecord {
+pub(super) struct ExistingIdempotencyRecord {
     pub(super) fingerprint: String,
     pub(super) done: Option<(StatusCode, Value)>,
     /// The seconds left on the lease, or `None` if it has expired.
@@ -79,7 +79,7 @@ pub(super) struct ExistingRecord {
 
 /// An incoming payment request.
 #[derive(Debug, Clone)]
-pub(super) struct Intent {
+pub(super) struct IncomingPayment {
     pub(super) scope: String,
     pub(super) key: String,
     pub(super) fingerprint: String,
@@ -90,16 +90,16 @@ pub(super) struct Intent {
     pub(super) customer: Option<String>,
 }
 
-impl Intent {
+impl IncomingPayment {
     /// Returns the idempotency key for the provider, which is the same on every attempt.
-    fn provider_key(&self) -> String {
+    fn provider_idempotency_key(&self) -> String {
         format!("pay:{}:{}", self.scope, self.key)
     }
 
-    /// Builds the request's initial leased record. Services that store no record use it as a
+    /// Builds the initial leased idempotency record of this payment request. Services that store no record use it as a
     /// placeholder.
-    fn held(&self, attempt: i32) -> Held {
-        Held {
+    fn initial_leased_record(&self, attempt: i32) -> LeasedIdempotencyRecord {
+        LeasedIdempotencyRecord {
             scope: self.scope.clone(),
             key: self.key.clone(),
             attempt,
@@ -108,16 +108,16 @@ impl Intent {
             order: self.order.clone(),
             amount: self.amount,
             currency: self.currency.clone(),
-            provider_key: self.provider_key(),
+            provider_key: self.provider_idempotency_key(),
             provider_ref: None,
             not_after: None,
         }
     }
 }
 
-/// The stored outcome of an operation.
+/// The final status of a payment and the HTTP response that is stored with it.
 #[derive(Debug)]
-pub(super) struct Outcome {
+pub(super) struct StoredPaymentOutcome {
     /// The payment's status.
     pub(super) status: &'static str,
     pub(super) reason: Option<String>,
@@ -126,16 +126,16 @@ pub(super) struct Outcome {
     pub(super) body: Value,
 }
 
-/// Whether an update was applied, which requires that the worker still owns the record.
+/// Whether a fenced update was applied, which requires that the worker still owns the idempotency record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Guarded {
+pub(super) enum FencedUpdateResult {
     Changed,
-    /// Another worker took the lease meanwhile, or finished.
+    /// The update was not applied, because another worker has taken over the lease or completed the idempotency record.
     Overtaken,
 }
 
-impl Guarded {
-    fn by(done: &PgQueryResult) -> Self {
+impl FencedUpdateResult {
+    fn from_rows_affected(done: &PgQueryResult) -> Self {
         if done.rows_affected() == 0 {
             Self::Overtaken
         } else {
@@ -146,52 +146,63 @@ impl Guarded {
 
 /// The database access of one worker, which is a pod, a job or the recoverer.
 #[derive(Debug, Clone)]
-pub(super) struct Records {
+pub(super) struct RecordRepository {
     pub(super) pool: PgPool,
     pub(super) who: String,
     pub(super) lease_seconds: f64,
     /// How long a call to the provider may take.
     pub(super) timeout_ms: i32,
-    pub(super) conduct: ServiceBehaviour,
-    /// How long the provider key can be reused after its first use: its retention minus the margin.
+    pub(super) conduct: ServiceFlawSet,
+    /// How long the provider's idempotency key can be reused after its first use: its retention minus a safety margin.
     /// With `None`, the provider guarantees no retention, so a key is used only once.
     pub(super) key_life: Option<Seconds>,
 }
 
-type Sql<T> = Result<T, sqlx::Error>;
+type SqlResult<T> = Result<T, sqlx::Error>;
 
-impl Records {
-    /// Stores the provider's id of a successful charge. This is the first write to the record after
-    /// the response.
-    pub(super) async fn charged(&self, held: &Held, provider_ref: &str) -> Sql<Guarded> {
-        let charged = held.query(
+impl RecordRepository {
+    /// Stores the provider's id of a successful charge. This is the first write to the idempotency record after the
+    /// provider's response.
+    pub(super) async fn store_charge_id(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        provider_ref: &str,
+    ) -> SqlResult<FencedUpdateResult> {
+        let charged = held.query_with_lease_params(
             "UPDATE idempotency_keys SET recovery_point = 'charged', provider_ref = $4, updated_at = clock_timestamp()
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3",
         );
-        Ok(Guarded::by(
+        Ok(FencedUpdateResult::from_rows_affected(
             &charged.bind(provider_ref).execute(&self.pool).await?,
         ))
     }
 
-    /// Marks the payment as UNKNOWN and leaves its record `processing`.
-    pub(super) async fn unknown(&self, held: &Held, why: &str) -> Sql<()> {
+    /// Marks the payment as UNKNOWN and leaves its idempotency record `processing`.
+    pub(super) async fn mark_payment_unknown(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        why: &str,
+    ) -> SqlResult<()> {
         let mut tx = self.pool.begin().await?;
-        let ours = held.query(
+        let ours = held.query_with_lease_params(
             "SELECT 1 FROM idempotency_keys WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3 FOR UPDATE",
         );
         if ours.fetch_optional(&mut *tx).await?.is_some() {
-            self.move_payment(&mut tx, held, "unknown", Some(why), None)
+            self.change_payment_status(&mut tx, held, "unknown", Some(why), None)
                 .await?;
         }
-        self.end_attempt(&mut tx, held, why).await?;
+        self.log_payment_attempt_end(&mut tx, held, why).await?;
         tx.commit().await
     }
 
-    /// Finishes the record, the payment and the attempt, and writes the outbox event, in one
-    /// transaction.
-    pub(super) async fn finish(&self, held: &Held, outcome: &Outcome) -> Sql<Guarded> {
+    /// Completes the idempotency record, the payment and the attempt, and writes the outbox event, in one transaction.
+    pub(super) async fn finish_payment(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        outcome: &StoredPaymentOutcome,
+    ) -> SqlResult<FencedUpdateResult> {
         let mut tx = self.pool.begin().await?;
-        let done = held.query(
+        let done = held.query_with_lease_params(
             "UPDATE idempotency_keys
              SET status = 'done', recovery_point = 'done', response_code = $4, response_body = $5,
                  provider_ref = coalesce($6, provider_ref), updated_at = clock_timestamp()
@@ -201,14 +212,16 @@ impl Records {
             .bind(i32::from(outcome.code.as_u16()))
             .bind(&outcome.body)
             .bind(&outcome.provider_ref);
-        if Guarded::by(&done.execute(&mut *tx).await?) == Guarded::Overtaken {
-            return Ok(Guarded::Overtaken);
+        if FencedUpdateResult::from_rows_affected(&done.execute(&mut *tx).await?)
+            == FencedUpdateResult::Overtaken
+        {
+            return Ok(FencedUpdateResult::Overtaken);
         }
-        self.move_payment(&mut tx, held, "pending", None, None)
+        self.change_payment_status(&mut tx, held, "pending", None, None)
             .await?;
-        self.end_payment(&mut tx, held, outcome).await?;
-        self.end_attempt(&mut tx, held, "done").await?;
+        self.store_payment_outcome(&mut tx, held, outcome).await?;
+        self.log_payment_attempt_end(&mut tx, held, "done").await?;
         tx.commit().await?;
-        Ok(Guarded::Changed)
+        Ok(FencedUpdateResult::Changed)
     }
 }

@@ -10,44 +10,44 @@ mod retry_requests;
 
 use sqlx::postgres::PgPoolOptions;
 
-use super::answer::Answer;
-use super::flow::Flow;
-use super::gateway::{Called, Charge};
-use super::options::{PROVIDER, Recoverer, Setup};
-use super::records::{Held, NotSent};
+use super::answer::ServiceResponse;
+use super::flow::PaymentFlow;
+use super::gateway::{Charge, ProviderCallResult};
+use super::options::{DEMO_PROVIDER_NAME, RecoveryWorkerMode, ServiceWorkerConfig};
+use super::records::{LeasedIdempotencyRecord, NotSent};
 use crate::LabError;
-use crate::task::Task;
+use crate::task::AbortOnDropTask;
 use payments::evidence::{Evidence, LookupOutcome, Observed};
 use payments::ids::{Holder, Operator, ProviderName, RecordId};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{Decision, Step, next_step};
 use payments::time::{Instant, Seconds};
 
-pub use recovery_pass::Recovered;
+pub use recovery_pass::RecoveryAttemptResult;
 
-/// The recoverer's worker name in every table.
-const NAME: &str = "recoverer";
+/// The name under which the recovery worker appears in every database table.
+const RECOVERY_WORKER_NAME: &str = "recoverer";
 
-/// One recoverer. Cheap to clone.
+/// The service's background worker that recovers stuck payments. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(super) struct Worker {
-    flow: Flow,
+pub(super) struct RecoveryWorker {
+    flow: PaymentFlow,
 }
 
-/// What the recovery table lets this recoverer do with a record.
+/// An action that the recovery decision table allows the recovery worker to take on a stuck payment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Deed {
+enum RecoveryWorkerAction {
     /// Mark the payment as paid with this successful charge.
     Adopt(Observed),
     /// Mark the payment as failed with this final decline and its reason.
     Fail(Observed, String),
-    /// Charge, with the same provider key.
+    /// Send the charge to the provider, with the same idempotency key as before.
     Charge,
 }
 
-impl Deed {
-    /// Returns the action for a step, or `None` if the recoverer has nothing that it may do.
-    fn from_step(step: &Step) -> Option<Self> {
+impl RecoveryWorkerAction {
+    /// Returns the action for a recovery step, or `None` if the recovery worker is not allowed to do anything.
+    fn from_recovery_step(step: &Step) -> Option<Self> {
         match step {
             Step::Adopt { charge } => Some(Self::Adopt(charge.clone())),
             Step::FinishAsFailed { charge, reason } => {
@@ -66,65 +66,76 @@ impl Deed {
     }
 }
 
-/// What the recoverer remembers about a record that it could not finish yet.
+/// What the recovery worker remembers about a stuck payment that it could not resolve yet.
 #[derive(Debug, Default)]
-struct Memory {
+struct PaymentRecoveryProgress {
     looked_up: Vec<Evidence>,
     why: String,
     again: Option<Instant>,
 }
 
-/// The delay before a refused record is looked up again.
-const REFUSED: Seconds = Seconds(60);
-/// The most look-ups that are kept for a record. It is well above the two that must agree.
-const REMEMBERED: usize = 50;
+/// The delay before a payment whose recovery was refused is looked up at the provider again.
+const REFUSED_RECOVERY_RECHECK_DELAY: Seconds = Seconds(60);
+/// The maximum number of provider look-ups that are kept for one payment. It is well above the two look-ups that must
+/// agree.
+const MAX_LOOK_UPS_PER_RECORD: usize = 50;
 
-impl Worker {
-    /// Connects to the database, and logs a service event if the recoverer is off or down.
-    pub(super) async fn start(setup: &Setup) -> Result<Self, LabError> {
+impl RecoveryWorker {
+    /// Connects to the database, and logs a service event if the recovery worker is switched off or down.
+    pub(super) async fn start(setup: &ServiceWorkerConfig) -> Result<Self, LabError> {
         let database = setup
             .options
             .recoverer_as
             .as_ref()
             .unwrap_or(&setup.database)
             .clone();
-        let flow = Setup {
+        let flow = ServiceWorkerConfig {
             database,
             ..setup.clone()
         }
-        .worker(NAME, PgPoolOptions::new().max_connections(4))
+        .connect_worker(
+            RECOVERY_WORKER_NAME,
+            PgPoolOptions::new().max_connections(4),
+        )
         .await?;
         let off = match setup.options.recoverer {
-            Recoverer::On => None,
-            Recoverer::Off { why } => Some(format!("switched off: {why}")),
-            Recoverer::Down { why } => Some(format!("not running: {why}")),
+            RecoveryWorkerMode::On => None,
+            RecoveryWorkerMode::Off { why } => Some(format!("switched off: {why}")),
+            RecoveryWorkerMode::Down { why } => Some(format!("not running: {why}")),
         };
         if let Some(off) = off {
             flow.records
-                .event(NAME, &off, "platform-team", None)
+                .event(RECOVERY_WORKER_NAME, &off, "platform-team", None)
                 .await?;
         }
         Ok(Self { flow })
     }
 
     /// Spawns the recoverer's background tasks, which run until they are dropped.
-    pub(super) fn tasks(&self) -> Vec<Task> {
+    pub(super) fn spawn_tasks(&self) -> Vec<AbortOnDropTask> {
         let options = &self.flow.options;
-        let serving = || Task::spawn(self.clone().serve_retry_requests());
+        let serving = || AbortOnDropTask::spawn(self.clone().serve_retry_requests());
         // The names are stable, so that a restarted task keeps its assigned records.
-        let sweeping =
-            |nth: usize| Task::spawn(self.clone().recovery_pass(format!("{NAME}-{nth}")));
+        let sweeping = |nth: usize| {
+            AbortOnDropTask::spawn(
+                self.clone()
+                    .recovery_pass(format!("{RECOVERY_WORKER_NAME}-{nth}")),
+            )
+        };
         match options.recoverer {
-            Recoverer::On => std::iter::once(serving())
+            RecoveryWorkerMode::On => std::iter::once(serving())
                 .chain((1..=options.recovery_workers).map(sweeping))
                 .collect(),
-            Recoverer::Off { .. } => vec![serving()],
-            Recoverer::Down { .. } => Vec::new(),
+            RecoveryWorkerMode::Off { .. } => vec![serving()],
+            RecoveryWorkerMode::Down { .. } => Vec::new(),
         }
     }
 
-    /// Looks a record up at the provider, and logs the call in `provider_calls`.
-    async fn look_up(&self, seen: &Held) -> Result<Evidence, sqlx::Error> {
+    /// Looks a payment up at the provider, and logs the call in `provider_calls`.
+    async fn look_up_at_provider(
+        &self,
+        seen: &LeasedIdempotencyRecord,
+    ) -> Result<Evidence, sqlx::Error> {
         let records = &self.flow.records;
         let started_at = records.now().await?;
         let call = records.begin_call(&records.pool, seen, "lookup").await?;
@@ -141,8 +152,8 @@ impl Worker {
             .await?;
         Ok(Evidence {
             id: None,
-            operator: Operator::new(NAME),
-            provider: ProviderName::new(PROVIDER),
+            operator: Operator::new(RECOVERY_WORKER_NAME),
+            provider: ProviderName::new(DEMO_PROVIDER_NAME),
             started_at,
             outcome,
             steps: Vec::new(),
@@ -150,22 +161,23 @@ impl Worker {
         })
     }
 
-    /// Looks up a record that is not leased, and gets its next step from the recovery table.
-    async fn judge(
+    /// Looks a payment up at the provider without holding its lease, and gets its next recovery step from the recovery
+    /// decision table.
+    async fn look_up_and_choose_recovery_step(
         &self,
         before: &RecordDetail,
-        seen: &Held,
-        memory: &mut Memory,
+        seen: &LeasedIdempotencyRecord,
+        memory: &mut PaymentRecoveryProgress,
     ) -> Result<Decision, sqlx::Error> {
-        if memory.looked_up.len() >= REMEMBERED {
+        if memory.looked_up.len() >= MAX_LOOK_UPS_PER_RECORD {
             memory.looked_up.remove(0);
         }
-        memory.looked_up.push(self.look_up(seen).await?);
-        let decision = self.decide(before, &memory.looked_up).await?;
+        memory.looked_up.push(self.look_up_at_provider(seen).await?);
+        let decision = self.decide_recovery_step(before, &memory.looked_up).await?;
         memory.again = match &decision.step {
             Step::Wait { look_again, .. } => Some(*look_again),
             Step::Refuse(_) | Step::FinishAsReversed { .. } | Step::FinishAsNotCharged => {
-                Some(REFUSED.after(self.flow.records.now().await?))
+                Some(REFUSED_RECOVERY_RECHECK_DELAY.after(self.flow.records.now().await?))
             }
             Step::NothingToDo
             | Step::LookUpFirst { .. }
@@ -176,8 +188,8 @@ impl Worker {
         Ok(decision)
     }
 
-    /// Applies the recovery table, using the database's clock.
-    async fn decide(
+    /// Chooses the next recovery step from the recovery decision table, using the database's clock.
+    async fn decide_recovery_step(
         &self,
         before: &RecordDetail,
         evidence: &[Evidence],
@@ -187,33 +199,33 @@ impl Worker {
             before,
             evidence,
             &[],
-            &Holder::new(NAME),
+            &Holder::new(RECOVERY_WORKER_NAME),
             &options.policy,
             &options.terms,
             now,
         ))
     }
 
-    /// Performs the action while holding the lease. Every write is fenced, and a charge is sent
-    /// only before its deadline.
-    async fn carry_out(
+    /// Performs the recovery action while holding the lease. Every write is fenced, and a charge is sent only before
+    /// its deadline.
+    async fn perform_recovery_action(
         &self,
-        held: &Held,
-        deed: &Deed,
-    ) -> Result<Result<Answer, NotSent>, sqlx::Error> {
+        held: &LeasedIdempotencyRecord,
+        deed: &RecoveryWorkerAction,
+    ) -> Result<Result<ServiceResponse, NotSent>, sqlx::Error> {
         let called = match deed {
-            Deed::Charge => return self.flow.charge_in_time(held).await,
-            Deed::Fail(charge, reason) => Called::Declined {
+            RecoveryWorkerAction::Charge => return self.flow.charge_before_deadline(held).await,
+            RecoveryWorkerAction::Fail(charge, reason) => ProviderCallResult::Declined {
                 code: reason.clone(),
                 charge: Some(charge.provider_ref.as_str().to_owned()),
             },
-            Deed::Adopt(charge) => {
+            RecoveryWorkerAction::Adopt(charge) => {
                 let provider_ref = charge.provider_ref.as_str();
                 if let Some(other) = self.flow.records.owner_of(held, provider_ref).await? {
                     let why = format!("charge {provider_ref} belongs to payment {other}");
-                    return self.flow.unknown(held, &why).await.map(Ok);
+                    return self.flow.mark_outcome_unknown(held, &why).await.map(Ok);
                 }
-                Called::Succeeded(Charge {
+                ProviderCallResult::Succeeded(Charge {
                     id: provider_ref.to_owned(),
                     amount: charge.money.amount,
                     currency: charge.money.currency.clone(),
@@ -221,12 +233,12 @@ impl Worker {
                 })
             }
         };
-        self.flow.conclude(held, called).await.map(Ok)
+        self.flow.apply_provider_result(held, called).await.map(Ok)
     }
 
-    /// Describes the outcome of a record, whoever finished it. Returns `None` if it is not
-    /// finished.
-    async fn ending(&self, id: &RecordId) -> Result<Option<String>, sqlx::Error> {
+    /// Describes the outcome of a payment, whichever worker or operator completed its idempotency record. Returns
+    /// `None` if the record is not complete.
+    async fn describe_final_outcome(&self, id: &RecordId) -> Result<Option<String>, sqlx::Error> {
         let detail = self.flow.records.facts(id).await?;
         let Some(detail) = detail.filter(|detail| detail.record.status == RecordStatus::Done)
         else {
@@ -244,13 +256,16 @@ impl Worker {
     }
 
     /// Logs an action of the recoverer in `service_events`.
-    async fn note(&self, what: &str) -> Result<(), sqlx::Error> {
-        self.flow.records.event(NAME, what, NAME, None).await
+    async fn log_service_event(&self, what: &str) -> Result<(), sqlx::Error> {
+        self.flow
+            .records
+            .event(RECOVERY_WORKER_NAME, what, RECOVERY_WORKER_NAME, None)
+            .await
     }
 }
 
-/// Explains why the recoverer does not carry out the decision.
-fn left(decision: &Decision) -> String {
+/// Explains why the recovery worker does not carry out the recovery decision.
+fn explain_skipped_recovery(decision: &Decision) -> String {
     let why = match &decision.step {
         Step::Refuse(refusal) => &refusal.why,
         Step::LookUpFirst { why } | Step::Wait { why, .. } => why,

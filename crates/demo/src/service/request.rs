@@ -6,13 +6,13 @@ use std::time::Duration;
 use axum::http::HeaderMap;
 use sha2::{Digest, Sha256};
 
-use super::answer::{Answer, Replayed};
-use super::flow::Flow;
-use super::records::Intent;
+use super::answer::{Replayed, ServiceResponse};
+use super::flow::PaymentFlow;
+use super::records::IncomingPayment;
 use payments::text;
 
 /// Returns a header's value, unless it is missing, empty or not text.
-pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+pub(super) fn non_empty_header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers
         .get(name)
         .and_then(|value| value.to_str().ok())
@@ -21,8 +21,8 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
 
 /// Returns the first `bytes` bytes of the parts' SHA-256 in hex, for ids and fingerprints. The
 /// parts are separated by newlines.
-pub(super) fn digest(parts: &[&str], bytes: usize) -> String {
-    text::hex(
+pub(super) fn truncated_sha256_hex(parts: &[&str], bytes: usize) -> String {
+    text::encode_hex(
         Sha256::digest(parts.join("\n"))
             .get(..bytes)
             .unwrap_or_default(),
@@ -31,18 +31,23 @@ pub(super) fn digest(parts: &[&str], bytes: usize) -> String {
 
 /// A request as it is logged in `api_requests`. Only payment requests set the optional fields.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Asked<'a> {
+pub(super) struct ApiRequestLogEntry<'a> {
     pub(super) method: &'a str,
     pub(super) route: &'a str,
     pub(super) scope: &'a str,
     pub(super) order: &'a str,
     pub(super) key: Option<&'a str>,
-    pub(super) intent: Option<&'a Intent>,
-    /// The scope of the record that the response came from.
+    pub(super) intent: Option<&'a IncomingPayment>,
+    /// The scope of the idempotency record that the response came from.
     pub(super) answered_scope: Option<&'a str>,
 }
 
-pub(super) async fn note(flow: &Flow, asked: &Asked<'_>, answer: &Answer, took: Duration) {
+pub(super) async fn log_api_request(
+    flow: &PaymentFlow,
+    asked: &ApiRequestLogEntry<'_>,
+    answer: &ServiceResponse,
+    took: Duration,
+) {
     let written = sqlx::query(
         "INSERT INTO api_requests (at, scope, key, method, route, order_id, amount, currency, fingerprint, status, replayed,
                                    answered_scope, answered_payment, pod, duration_ms)

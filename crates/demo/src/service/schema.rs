@@ -2,26 +2,30 @@
 
 use sqlx::PgConnection;
 
-use super::flaw::ServiceBehaviour;
+use super::flaw::ServiceFlawSet;
 use super::{checkout, records, webhook};
 use crate::{LabError, sql};
 
-const TABLES: &str = include_str!("../../../../queries/reference/schema.sql");
-const INDEXES: &str = include_str!("../../../../queries/reference/indexes.sql");
+const REFERENCE_TABLES_SQL: &str = include_str!("../../../../queries/reference/schema.sql");
+const REFERENCE_INDEXES_SQL: &str = include_str!("../../../../queries/reference/indexes.sql");
 /// The service's other tables, which the console does not read. Each is defined next to the code
 /// that owns it.
-const SYSTEMS: &[&str] = &[webhook::TABLES, checkout::TABLES, records::RECOVERY_TURNS];
+const AUXILIARY_TABLES_SQL: &[&str] = &[
+    webhook::WEBHOOK_TABLES_SQL,
+    checkout::CHECKOUT_TABLES_SQL,
+    records::RECOVERY_TURNS,
+];
 
-pub(super) async fn create(
+pub(super) async fn create_tables_and_indexes(
     connection: &mut PgConnection,
-    conduct: ServiceBehaviour,
+    conduct: ServiceFlawSet,
 ) -> Result<(), LabError> {
-    sql::run(connection, TABLES).await?;
-    for definition in indexes(conduct) {
-        sql::run(connection, &definition).await?;
+    sql::execute_script(connection, REFERENCE_TABLES_SQL).await?;
+    for definition in create_index_statements(conduct) {
+        sql::execute_script(connection, &definition).await?;
     }
-    for tables in SYSTEMS {
-        sql::run(connection, tables).await?;
+    for tables in AUXILIARY_TABLES_SQL {
+        sql::execute_script(connection, tables).await?;
     }
     Ok(())
 }
@@ -29,12 +33,14 @@ pub(super) async fn create(
 /// Only the correct service has the database itself refuse a second succeeded payment of one order.
 ///
 /// The tables are empty and nobody writes yet: building without `CONCURRENTLY` is the same, only faster.
-fn indexes(conduct: ServiceBehaviour) -> Vec<String> {
-    let definitions = INDEXES.lines().filter(|line| line.starts_with("CREATE "));
+fn create_index_statements(conduct: ServiceFlawSet) -> Vec<String> {
+    let definitions = REFERENCE_INDEXES_SQL
+        .lines()
+        .filter(|line| line.starts_with("CREATE "));
     let built = definitions.map(|definition| definition.replace("INDEX CONCURRENTLY ", "INDEX "));
     built
         .filter(|definition| {
-            conduct.serves_correctly() || !definition.starts_with("CREATE UNIQUE ")
+            conduct.has_no_server_flaws() || !definition.starts_with("CREATE UNIQUE ")
         })
         .collect()
 }
@@ -48,8 +54,8 @@ mod tests {
         let unique =
             |definition: &&String| definition.contains("UNIQUE INDEX uq_payment_order_succeeded");
         let (correct, naive) = (
-            indexes(ServiceBehaviour::CORRECT),
-            indexes(ServiceBehaviour::NAIVE),
+            create_index_statements(ServiceFlawSet::CORRECT),
+            create_index_statements(ServiceFlawSet::NAIVE_IDEMPOTENCY),
         );
         assert!(
             correct

@@ -12,14 +12,14 @@ use tokio::sync::Notify;
 use crate::locked::Locked;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StallPoint {
+pub enum InjectedHangPoint {
     /// The lease has been taken over, but the provider has not been queried yet.
     BeforeLookUp,
-    /// The recovery point `provider_called` is written, the call not yet sent.
+    /// The recovery point `provider_called` has been written, but the charge request has not been sent yet.
     BeforeCall,
     /// The provider has responded, but the response is not stored yet.
     BeforeSaving,
-    /// The recovery point `charged` is written, the outcome not yet stored.
+    /// The recovery point `charged` has been written, but the payment's outcome has not been stored yet.
     BeforeFinish,
     /// A checkout's stock is reserved, but the saga has not moved on yet.
     AfterReserve,
@@ -27,56 +27,56 @@ pub enum StallPoint {
     AfterCapture,
     /// A checkout's parcel is shipped, but the saga has not recorded it yet.
     AfterShip,
-    /// A checkout is about to undo a step.
+    /// A checkout saga is about to undo one of its steps.
     BeforeUndone,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Reached {
+enum InjectedHangState {
     NotYet,
     Hanging,
 }
 
 #[derive(Debug)]
-struct Stall {
-    point: StallPoint,
-    reached: Reached,
+struct InjectedHang {
+    point: InjectedHangPoint,
+    reached: InjectedHangState,
     woken: Arc<Notify>,
 }
 
-/// The stall point of each order, shared by all workers of a service.
+/// The point at which a worker is made to hang, for each order. All workers of a service share it.
 #[derive(Debug, Clone, Default)]
-pub struct Stalls(Arc<Locked<HashMap<String, Stall>>>);
+pub struct HangInjector(Arc<Locked<HashMap<String, InjectedHang>>>);
 
-impl Stalls {
-    /// The next request for `order` hangs at `point` until its pod is killed.
-    pub fn hang(&self, order: &str, point: StallPoint) {
-        let stall = Stall {
+impl HangInjector {
+    /// Makes the next request for `order` hang at `point` until its pod is killed.
+    pub fn set_hang_point(&self, order: &str, point: InjectedHangPoint) {
+        let stall = InjectedHang {
             point,
-            reached: Reached::NotYet,
+            reached: InjectedHangState::NotYet,
             woken: Arc::default(),
         };
-        self.0.with(|all| all.insert(order.to_owned(), stall));
+        self.0.with_lock(|all| all.insert(order.to_owned(), stall));
     }
 
-    /// Removes the stall point of `order`, so that later requests do not hang.
-    pub fn release(&self, order: &str) {
-        self.0.with(|all| all.remove(order));
+    /// Removes the point at which requests for `order` hang, so that later requests proceed.
+    pub fn remove_hang_point(&self, order: &str) {
+        self.0.with_lock(|all| all.remove(order));
     }
 
-    /// Wakes one worker that hangs for `order`, and removes the stall point.
-    pub fn wake(&self, order: &str) {
-        if let Some(stall) = self.0.with(|all| all.remove(order)) {
+    /// Wakes one worker that hangs for `order`, and stops later requests from hanging.
+    pub fn wake_hanging_worker(&self, order: &str) {
+        if let Some(stall) = self.0.with_lock(|all| all.remove(order)) {
             stall.woken.notify_one();
         }
     }
 
-    /// Waits until a request for `order` hangs; false if none did within `limit`.
-    pub async fn wait(&self, order: &str, limit: Duration) -> bool {
+    /// Waits until a request for `order` hangs. Returns false if none does within `limit`.
+    pub async fn wait_until_request_hangs(&self, order: &str, limit: Duration) -> bool {
         let look = async {
-            while !self.0.with(|all| {
+            while !self.0.with_lock(|all| {
                 all.get(order)
-                    .is_some_and(|stall| stall.reached == Reached::Hanging)
+                    .is_some_and(|stall| stall.reached == InjectedHangState::Hanging)
             }) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
@@ -84,10 +84,10 @@ impl Stalls {
         tokio::time::timeout(limit, look).await.is_ok()
     }
 
-    pub(super) async fn pass(&self, order: &str, point: StallPoint) {
-        let hang = self.0.with(|all| {
+    pub(super) async fn hang_if_requested(&self, order: &str, point: InjectedHangPoint) {
+        let hang = self.0.with_lock(|all| {
             let stall = all.get_mut(order).filter(|stall| stall.point == point)?;
-            stall.reached = Reached::Hanging;
+            stall.reached = InjectedHangState::Hanging;
             Some(Arc::clone(&stall.woken))
         });
         if let Some(woken) = hang {

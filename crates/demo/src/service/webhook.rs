@@ -17,16 +17,16 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use sqlx::postgres::PgConnection;
 
-use super::answer::Answer;
-use super::flow::Flow;
+use super::answer::ServiceResponse;
+use super::flow::PaymentFlow;
 use super::gateway::Charge;
-use super::options::PROVIDER;
+use super::options::DEMO_PROVIDER_NAME;
 use crate::{clock, sign};
 
 pub(super) use apply::Applied;
 
 /// The table of webhook bodies, and the unique index that keeps an event from being applied twice.
-pub(super) const TABLES: &str = "
+pub(super) const WEBHOOK_TABLES_SQL: &str = "
 CREATE TABLE webhook_bodies (
   provider text  NOT NULL,
   event_id text  NOT NULL,
@@ -36,47 +36,65 @@ CREATE TABLE webhook_bodies (
 CREATE UNIQUE INDEX uq_webhook_applied ON webhook_events (provider, event_id) WHERE applied_at IS NOT NULL;";
 
 /// The maximum size of a webhook body in bytes.
-const LARGEST: usize = 64 * 1024;
-/// The most characters that are stored of each field of an unverified event.
-const LONGEST_ID: usize = 80;
+const MAX_BODY_BYTES: usize = 64 * 1024;
+/// The maximum number of characters that are stored of each field of a webhook event whose signature is not valid.
+const MAX_UNVERIFIED_WEBHOOK_FIELD_CHARS: usize = 80;
 
 /// An event as it is sent.
 #[derive(Debug, Clone, Deserialize)]
-pub(super) struct Event {
+pub(super) struct IncomingWebhookEvent {
     pub(super) id: String,
     #[serde(rename = "type")]
     kind: String,
-    data: Data,
+    data: WebhookEventData,
 }
 
 #[derive(Debug, Clone, Deserialize)]
-struct Data {
+struct WebhookEventData {
     object: Charge,
 }
 
-pub(super) fn router() -> Router<Arc<Flow>> {
+pub(super) fn router() -> Router<Arc<PaymentFlow>> {
     Router::new()
-        .route("/webhooks/labpay", post(receive))
-        .layer(DefaultBodyLimit::max(LARGEST))
+        .route("/webhooks/labpay", post(receive_webhook))
+        .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
 }
 
-async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes) -> Answer {
+async fn receive_webhook(
+    State(flow): State<Arc<PaymentFlow>>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> ServiceResponse {
     let header = headers
-        .get(sign::HEADER)
+        .get(sign::SIGNATURE_HEADER)
         .and_then(|value| value.to_str().ok());
-    let verdict = sign::verify(sign::SECRET, header, &body, clock::now().timestamp());
+    let verdict = sign::verify_webhook_signature(
+        sign::WEBHOOK_SECRET,
+        header,
+        &body,
+        clock::now().timestamp(),
+    );
     let work = async {
-        match (verdict, serde_json::from_slice::<Event>(&body)) {
-            (sign::Verdict::Good, Ok(event)) => flow.take_in(&event, &body).await,
-            (sign::Verdict::Good, Err(_)) => Ok(Answer::error(
+        match (
+            verdict,
+            serde_json::from_slice::<IncomingWebhookEvent>(&body),
+        ) {
+            (sign::SignatureVerdict::Good, Ok(event)) => {
+                flow.handle_verified_webhook(&event, &body).await
+            }
+            (sign::SignatureVerdict::Good, Err(_)) => Ok(ServiceResponse::error(
                 StatusCode::BAD_REQUEST,
                 "not_an_event",
                 "the request body is not a webhook event",
             )),
-            (sign::Verdict::Missing | sign::Verdict::Stale | sign::Verdict::Forged, parsed) => {
-                flow.record_unverified_delivery(parsed.ok().as_ref())
-                    .await?;
-                Ok(Answer::error(
+            (
+                sign::SignatureVerdict::Missing
+                | sign::SignatureVerdict::Stale
+                | sign::SignatureVerdict::Forged,
+                parsed,
+            ) => {
+                flow.record_unverified_webhook(parsed.ok().as_ref()).await?;
+                Ok(ServiceResponse::error(
                     StatusCode::BAD_REQUEST,
                     "bad_signature",
                     "the webhook's signature is missing, expired or invalid",
@@ -86,26 +104,30 @@ async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes)
     };
     // A 500 makes the provider retry the delivery.
     work.await
-        .unwrap_or_else(|error: sqlx::Error| Answer::internal(&error))
+        .unwrap_or_else(|error: sqlx::Error| ServiceResponse::internal_error(&error))
 }
 
-impl Flow {
-    /// Records an unverified delivery for inspection. It is never applied.
-    async fn record_unverified_delivery(&self, event: Option<&Event>) -> Result<(), sqlx::Error> {
+impl PaymentFlow {
+    /// Records a webhook delivery whose signature is not valid, for inspection. It is never applied.
+    async fn record_unverified_webhook(
+        &self,
+        event: Option<&IncomingWebhookEvent>,
+    ) -> Result<(), sqlx::Error> {
         let clip = |text: &str| {
             text.chars()
-                .take(LONGEST_ID)
+                .take(MAX_UNVERIFIED_WEBHOOK_FIELD_CHARS)
                 .filter(|letter| *letter != '\0')
                 .collect::<String>()
         };
-        let field =
-            |of: fn(&Event) -> &str| event.map_or("unreadable".to_owned(), |event| clip(of(event)));
+        let field = |of: fn(&IncomingWebhookEvent) -> &str| {
+            event.map_or("unreadable".to_owned(), |event| clip(of(event)))
+        };
         sqlx::query(
             "INSERT INTO webhook_events (event_id, provider, type, provider_ref, signature_ok, received_at)
              VALUES ($1, $2, $3, $4, false, clock_timestamp())",
         )
         .bind(field(|event| &event.id))
-        .bind(PROVIDER)
+        .bind(DEMO_PROVIDER_NAME)
         .bind(field(|event| &event.kind))
         .bind(event.map(|event| clip(&event.data.object.id)))
         .execute(&self.records.pool)
@@ -113,7 +135,11 @@ impl Flow {
         Ok(())
     }
 
-    async fn take_in(&self, event: &Event, body: &[u8]) -> Result<Answer, sqlx::Error> {
+    async fn handle_verified_webhook(
+        &self,
+        event: &IncomingWebhookEvent,
+        body: &[u8],
+    ) -> Result<ServiceResponse, sqlx::Error> {
         let body: Value =
             serde_json::from_slice(body).map_err(|error| sqlx::Error::Decode(error.into()))?;
         let mut tx = self.records.pool.begin().await?;
@@ -122,13 +148,13 @@ impl Flow {
              VALUES ($1, $2, $3, $4, true, clock_timestamp())",
         )
         .bind(&event.id)
-        .bind(PROVIDER)
+        .bind(DEMO_PROVIDER_NAME)
         .bind(&event.kind)
         .bind(&event.data.object.id)
         .execute(&mut *tx)
         .await?;
         sqlx::query("INSERT INTO webhook_bodies (provider, event_id, body) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING")
-            .bind(PROVIDER)
+            .bind(DEMO_PROVIDER_NAME)
             .bind(&event.id)
             .bind(&body)
             .execute(&mut *tx)
@@ -136,21 +162,21 @@ impl Flow {
         let before: bool = sqlx::query_scalar(
             "SELECT EXISTS (SELECT 1 FROM webhook_events WHERE provider = $1 AND event_id = $2 AND applied_at IS NOT NULL)",
         )
-        .bind(PROVIDER)
+        .bind(DEMO_PROVIDER_NAME)
         .bind(&event.id)
         .fetch_one(&mut *tx)
         .await?;
         tx.commit().await?;
         if before {
-            return Ok(client_response("seen before"));
+            return Ok(acknowledgement_response("seen before"));
         }
         let applied = self.apply(event).await?;
         if let Applied::Kept(why) = applied {
-            return Ok(client_response(&format!("kept: {why}")));
+            return Ok(acknowledgement_response(&format!("kept: {why}")));
         }
         let mut connection = self.records.pool.acquire().await?;
-        mark(&mut connection, &event.id).await?;
-        Ok(client_response(if applied == Applied::Changed {
+        mark_event_applied(&mut connection, &event.id).await?;
+        Ok(acknowledgement_response(if applied == Applied::Changed {
             "applied"
         } else {
             "nothing to change"
@@ -158,14 +184,17 @@ impl Flow {
     }
 }
 
-/// Marks the first verified delivery of an event as applied, unless one is already marked.
-pub(super) async fn mark(connection: &mut PgConnection, event: &str) -> Result<(), sqlx::Error> {
+/// Marks the first verified delivery of a webhook event as applied, unless one is already marked.
+pub(super) async fn mark_event_applied(
+    connection: &mut PgConnection,
+    event: &str,
+) -> Result<(), sqlx::Error> {
     let marked = sqlx::query(
         "UPDATE webhook_events SET applied_at = clock_timestamp()
          WHERE id = (SELECT min(w.id) FROM webhook_events w WHERE w.provider = $1 AND w.event_id = $2 AND w.signature_ok)
            AND applied_at IS NULL",
     )
-    .bind(PROVIDER)
+    .bind(DEMO_PROVIDER_NAME)
     .bind(event)
     .execute(connection)
     .await;
@@ -176,8 +205,8 @@ pub(super) async fn mark(connection: &mut PgConnection, event: &str) -> Result<(
     }
 }
 
-fn client_response(outcome: &str) -> Answer {
-    Answer::new(
+fn acknowledgement_response(outcome: &str) -> ServiceResponse {
+    ServiceResponse::new(
         StatusCode::OK,
         json!({"received": true, "outcome": outcome}),
     )

@@ -11,7 +11,7 @@ pub enum ClientResponse {
     /// The service responded.
     Answer {
         code: u16,
-        /// The body; null when there was none, or nothing in it.
+        /// The JSON body of the response. It is null if the body was missing or empty.
         body: Value,
     },
     /// The client timed out.
@@ -21,21 +21,21 @@ pub enum ClientResponse {
 
 impl ClientResponse {
     /// Returns the provider's charge id from the response.
-    pub fn charge(&self) -> Option<&str> {
-        self.field("charge_id")
-            .or_else(|| self.field("id"))
+    pub fn charge_id(&self) -> Option<&str> {
+        self.body_field("charge_id")
+            .or_else(|| self.body_field("id"))
             .and_then(Value::as_str)
     }
 
     /// Formats the response together with its amount.
-    pub(super) fn with_amount(&self) -> String {
-        match self.field("amount") {
+    pub(super) fn describe_with_amount(&self) -> String {
+        match self.body_field("amount") {
             Some(amount) => format!("{self} with amount {amount}"),
             None => self.to_string(),
         }
     }
 
-    fn field(&self, name: &str) -> Option<&Value> {
+    fn body_field(&self, name: &str) -> Option<&Value> {
         match self {
             Self::Answer { body, .. } => body.get(name),
             Self::GaveUp | Self::Nothing => None,
@@ -58,12 +58,12 @@ impl fmt::Display for ClientResponse {
 }
 
 /// Formats a client's responses in the order in which it received them.
-pub(super) fn in_turn(responses: &[String]) -> String {
+pub(super) fn format_response_sequence(responses: &[String]) -> String {
     responses.join(", then ")
 }
 
 /// Lists the distinct responses. Their counts are left out, because they depend on timing.
-pub(super) fn among(responses: &[ClientResponse]) -> String {
+pub(super) fn format_distinct_responses(responses: &[ClientResponse]) -> String {
     responses
         .iter()
         .map(ClientResponse::to_string)
@@ -74,7 +74,7 @@ pub(super) fn among(responses: &[ClientResponse]) -> String {
 }
 
 /// Formats a number of charges.
-pub(super) fn charges(many: usize) -> String {
+pub(super) fn format_charge_count(many: usize) -> String {
     if many == 1 {
         "1 charge".to_owned()
     } else {

@@ -4,23 +4,23 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::client_response::charges;
-use super::{Observations, Row, Side, TestRun};
+use super::client_response::format_charge_count;
+use super::{ComparisonScenario, ScenarioExpectation, ScenarioFixture, ScenarioObservations};
 use crate::LabError;
-use crate::service::{Job, ServiceBehaviour, StallPoint};
+use crate::service::{BackgroundJob, InjectedHangPoint, ServiceFlawSet};
 
-pub(super) static ROW: Row = Row {
+pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
     name: "stuck record deleted, client retries",
     what: "A pod dies after the charge. The cleanup job for stuck keys runs, and then the client \
      retries.",
     provider_timeout: Duration::from_mins(1),
-    naive: Some(Side {
-        conduct: ServiceBehaviour::NAIVE_WITH_CRON,
+    naive: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::NAIVE_WITH_KEY_DELETING_CRON,
         expected: &["record gone", "retry 200", "2 charges"],
     }),
     // In the correct service, the job runs but deletes nothing.
-    correct: Some(Side {
-        conduct: ServiceBehaviour::CORRECT,
+    correct: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::CORRECT,
         expected: &[
             "record processing",
             "retry 201",
@@ -28,20 +28,28 @@ pub(super) static ROW: Row = Row {
             "1 charge",
         ],
     }),
-    script: |stand| script(stand).boxed(),
+    script: |stand| run_scenario(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
-    stand.dies_at(StallPoint::BeforeSaving).await?;
-    stand.an_hour_passes().await?;
-    stand.service().jobs().run(Job::Cron).await?;
-    let mut seen = vec![stand.record().await?];
-    let retry = stand.pay(0).await;
+async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservations, LabError> {
+    stand
+        .pay_and_kill_pod(InjectedHangPoint::BeforeSaving)
+        .await?;
+    stand.backdate_record_one_hour().await?;
+    stand
+        .service()
+        .background_jobs()
+        .run_once(BackgroundJob::Cron)
+        .await?;
+    let mut seen = vec![stand.describe_record_status().await?];
+    let retry = stand.send_default_payment(0).await;
     seen.push(format!("retry {retry}"));
-    let many = stand.desk().charges_for_order(stand.order());
+    let many = stand
+        .provider_control()
+        .count_succeeded_or_open_charges(stand.order_id());
     if many == 1 {
-        seen.extend(stand.same_charge(&retry));
+        seen.extend(stand.describe_if_provider_has_charge(&retry));
     }
-    seen.push(charges(many));
-    Ok(Observations(seen))
+    seen.push(format_charge_count(many));
+    Ok(ScenarioObservations(seen))
 }

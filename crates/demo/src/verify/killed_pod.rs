@@ -4,38 +4,44 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::client_response::{charges, in_turn};
-use super::{Observations, Row, Side, TestRun};
+use super::client_response::{format_charge_count, format_response_sequence};
+use super::{ComparisonScenario, ScenarioExpectation, ScenarioFixture, ScenarioObservations};
 use crate::LabError;
-use crate::service::{ServiceBehaviour, StallPoint};
+use crate::service::{InjectedHangPoint, ServiceFlawSet};
 
-pub(super) static ROW: Row = Row {
+pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
     name: "pod killed after the charge, before saving",
     what: "The client retries against the other pod, once before the lease expires and once after.",
     provider_timeout: Duration::from_mins(1),
     naive: None,
-    correct: Some(Side {
-        conduct: ServiceBehaviour::CORRECT,
+    correct: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::CORRECT,
         expected: &[
             "no response, then 409, then 201",
             "the same charge",
             "1 charge",
         ],
     }),
-    script: |stand| script(stand).boxed(),
+    script: |stand| run_scenario(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
-    let dead = stand.dies_at(StallPoint::BeforeSaving).await?;
-    let live = stand.pay(0).await;
-    stand.an_hour_passes().await?;
-    let after = stand.pay(0).await;
-    let mut seen = vec![in_turn(&[
+async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservations, LabError> {
+    let dead = stand
+        .pay_and_kill_pod(InjectedHangPoint::BeforeSaving)
+        .await?;
+    let live = stand.send_default_payment(0).await;
+    stand.backdate_record_one_hour().await?;
+    let after = stand.send_default_payment(0).await;
+    let mut seen = vec![format_response_sequence(&[
         dead.to_string(),
         live.to_string(),
         after.to_string(),
     ])];
-    seen.extend(stand.same_charge(&after));
-    seen.push(charges(stand.desk().charges_for_order(stand.order())));
-    Ok(Observations(seen))
+    seen.extend(stand.describe_if_provider_has_charge(&after));
+    seen.push(format_charge_count(
+        stand
+            .provider_control()
+            .count_succeeded_or_open_charges(stand.order_id()),
+    ));
+    Ok(ScenarioObservations(seen))
 }

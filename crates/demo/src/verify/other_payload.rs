@@ -4,33 +4,35 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::client_response::{charges, in_turn};
-use super::test_run::Keyed;
-use super::{Observations, Row, Side, TestRun};
+use super::client_response::{format_charge_count, format_response_sequence};
+use super::test_run::SendIdempotencyKey;
+use super::{ComparisonScenario, ScenarioExpectation, ScenarioFixture, ScenarioObservations};
 use crate::LabError;
-use crate::service::ServiceBehaviour;
+use crate::service::ServiceFlawSet;
 
-pub(super) static ROW: Row = Row {
+pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
     name: "same key, other payload",
     what: "The client sends a payment of 100, and then one of 250 with the same key.",
     provider_timeout: Duration::from_mins(1),
-    naive: Some(Side {
-        conduct: ServiceBehaviour::NAIVE,
+    naive: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::NAIVE_IDEMPOTENCY,
         expected: &["200, then 200 with amount 100", "1 charge"],
     }),
-    correct: Some(Side {
-        conduct: ServiceBehaviour::CORRECT,
+    correct: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::CORRECT,
         expected: &["201, then 422", "1 charge"],
     }),
-    script: |stand| script(stand).boxed(),
+    script: |stand| run_scenario(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
-    let first = stand.ask(0, Keyed::Yes, 100).await;
-    let second = stand.ask(1, Keyed::Yes, 250).await;
-    let many = stand.desk().charges_for_order(stand.order());
-    Ok(Observations(vec![
-        in_turn(&[first.to_string(), second.with_amount()]),
-        charges(many),
+async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservations, LabError> {
+    let first = stand.send_payment(0, SendIdempotencyKey::Yes, 100).await;
+    let second = stand.send_payment(1, SendIdempotencyKey::Yes, 250).await;
+    let many = stand
+        .provider_control()
+        .count_succeeded_or_open_charges(stand.order_id());
+    Ok(ScenarioObservations(vec![
+        format_response_sequence(&[first.to_string(), second.describe_with_amount()]),
+        format_charge_count(many),
     ]))
 }

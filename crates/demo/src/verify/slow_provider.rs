@@ -4,26 +4,26 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::client_response::{charges, in_turn};
-use super::{Observations, Row, Side, TestRun};
+use super::client_response::{format_charge_count, format_response_sequence};
+use super::{ComparisonScenario, ScenarioExpectation, ScenarioFixture, ScenarioObservations};
 use crate::LabError;
-use crate::service::ServiceBehaviour;
+use crate::service::ServiceFlawSet;
 
-pub(super) static ROW: Row = Row {
+pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
     name: "provider slower than the timeout",
     what: "The service times out, but the provider still charges. The client retries after the \
      lease expires.",
     provider_timeout: Duration::from_secs(1),
-    naive: Some(Side {
-        conduct: ServiceBehaviour::NAIVE,
+    naive: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::NAIVE_IDEMPOTENCY,
         expected: &[
             "500, then 200 with an empty body",
             "record processing",
             "1 charge",
         ],
     }),
-    correct: Some(Side {
-        conduct: ServiceBehaviour::CORRECT,
+    correct: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::CORRECT,
         expected: &[
             "503, then 201",
             "the same charge",
@@ -31,20 +31,29 @@ pub(super) static ROW: Row = Row {
             "1 charge",
         ],
     }),
-    script: |stand| script(stand).boxed(),
+    script: |stand| run_scenario(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
-    stand.desk().hold(stand.order());
-    let first = stand.pay(0).await;
+async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservations, LabError> {
+    stand
+        .provider_control()
+        .block_charge_requests(stand.order_id());
+    let first = stand.send_default_payment(0).await;
     // The call must reach the provider, or this would test another case.
-    stand.held(1).await?;
-    stand.let_go().await?;
-    stand.an_hour_passes().await?;
-    let retry = stand.pay(1).await;
-    let mut seen = vec![in_turn(&[first.to_string(), retry.to_string()])];
-    seen.extend(stand.same_charge(&retry));
-    seen.push(stand.record().await?);
-    seen.push(charges(stand.desk().charges_for_order(stand.order())));
-    Ok(Observations(seen))
+    stand.wait_for_blocked_requests(1).await?;
+    stand.unblock_and_await_charge().await?;
+    stand.backdate_record_one_hour().await?;
+    let retry = stand.send_default_payment(1).await;
+    let mut seen = vec![format_response_sequence(&[
+        first.to_string(),
+        retry.to_string(),
+    ])];
+    seen.extend(stand.describe_if_provider_has_charge(&retry));
+    seen.push(stand.describe_record_status().await?);
+    seen.push(format_charge_count(
+        stand
+            .provider_control()
+            .count_succeeded_or_open_charges(stand.order_id()),
+    ));
+    Ok(ScenarioObservations(seen))
 }

@@ -9,28 +9,29 @@ use serde_json::{Value, json};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 
-use super::{ClientResponse, LIMIT, Row};
-use crate::provider::{LabProvider, ProviderControl};
+use super::{ClientResponse, ComparisonScenario, SCENARIO_WAIT_TIMEOUT};
+use crate::provider::{DemoPaymentProvider, ProviderControl};
 use crate::service::{
-    RaceBarriers, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint,
+    DemoPaymentService, InjectedHangPoint, RaceBarriers, RecoveryWorkerMode, ServiceFlawSet,
+    ServiceOptions,
 };
 use crate::{LabError, http};
 
-/// All clients in the table belong to one tenant.
-const SCOPE: &str = "shop-eu";
-/// A lease that is long enough to expire only when a script expires it.
-const LEASE: Duration = Duration::from_mins(10);
-/// The pool size of a pod, which covers the most concurrent requests that a script sends to it.
-const CONNECTIONS: u32 = 12;
+/// The scope of the one tenant to which all clients of the comparison scenarios belong.
+const TENANT_SCOPE: &str = "shop-eu";
+/// A lease duration that is so long that a lease expires only when a scenario forces it to.
+const LEASE_DURATION: Duration = Duration::from_mins(10);
+/// The size of a pod's connection pool, which covers the most concurrent requests that a scenario sends to the pod.
+const CONNECTIONS_PER_POD: u32 = 12;
 /// A fixed seed, so that charge ids are the same on every run.
-const SEED: u64 = 7;
+const CHARGE_ID_SEED: u64 = 7;
 
-/// A service, its provider and its clients, for one run of one row.
+/// A payment service, its provider and its clients, for one run of one comparison scenario.
 #[derive(Debug)]
-pub struct TestRun {
+pub struct ScenarioFixture {
     // Declared before the provider, so that the service is dropped while the provider still runs.
-    service: Service,
-    provider: LabProvider,
+    service: DemoPaymentService,
+    provider: DemoPaymentProvider,
     client: reqwest::Client,
     database: PgConnectOptions,
     meetings: RaceBarriers,
@@ -38,37 +39,37 @@ pub struct TestRun {
     key: String,
 }
 
-/// Whether a request carries the key.
+/// Whether a payment request carries the idempotency key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Keyed {
+pub(super) enum SendIdempotencyKey {
     Yes,
     No,
 }
 
-impl TestRun {
+impl ScenarioFixture {
     /// Starts the service and waits until every pod has opened its connections. `run` makes the
     /// order id and key unique.
-    pub(super) async fn open(
+    pub(super) async fn start_service(
         database: &PgConnectOptions,
-        row: &Row,
-        conduct: ServiceBehaviour,
+        row: &ComparisonScenario,
+        conduct: ServiceFlawSet,
         run: u32,
     ) -> Result<Self, LabError> {
-        let provider = LabProvider::start(SEED).await?;
+        let provider = DemoPaymentProvider::start(CHARGE_ID_SEED).await?;
         let meetings = RaceBarriers::default();
         let options = ServiceOptions {
             pods: 2,
-            lease: LEASE,
+            lease: LEASE_DURATION,
             provider_timeout: row.provider_timeout,
-            recoverer: Recoverer::Down {
+            recoverer: RecoveryWorkerMode::Down {
                 why: "a table of what requests do",
             },
-            connections: CONNECTIONS,
+            connections: CONNECTIONS_PER_POD,
             conduct,
             meetings: meetings.clone(),
             ..ServiceOptions::default()
         };
-        let service = Service::start(database, &provider.url(), &options).await?;
+        let service = DemoPaymentService::start(database, &provider.url(), &options).await?;
         let word: String = row
             .name
             .chars()
@@ -77,7 +78,7 @@ impl TestRun {
         Ok(Self {
             service,
             provider,
-            client: http::client("checkout/verify")?,
+            client: http::loopback_http_client("checkout/verify")?,
             database: database.clone(),
             meetings,
             order: format!("ord_{word}_{run}"),
@@ -85,32 +86,32 @@ impl TestRun {
         })
     }
 
-    pub(super) fn order(&self) -> &str {
+    pub(super) fn order_id(&self) -> &str {
         &self.order
     }
 
-    pub(super) fn desk(&self) -> ProviderControl {
-        self.provider.desk()
+    pub(super) fn provider_control(&self) -> ProviderControl {
+        self.provider.test_control_handle()
     }
 
-    pub(super) fn meetings(&self) -> &RaceBarriers {
+    pub(super) fn race_barriers(&self) -> &RaceBarriers {
         &self.meetings
     }
 
-    pub(super) fn service(&mut self) -> &mut Service {
+    pub(super) fn service(&mut self) -> &mut DemoPaymentService {
         &mut self.service
     }
 
-    /// Sends the row's payment of 100 with its key.
-    pub(super) fn pay(&self, pod: usize) -> BoxFuture<'static, ClientResponse> {
-        self.ask(pod, Keyed::Yes, 100)
+    /// Sends the scenario's standard payment, which has an amount of 100 and the run's idempotency key.
+    pub(super) fn send_default_payment(&self, pod: usize) -> BoxFuture<'static, ClientResponse> {
+        self.send_payment(pod, SendIdempotencyKey::Yes, 100)
     }
 
-    /// Sends a payment of that amount; the answer may be awaited later, or never.
-    pub(super) fn ask(
+    /// Sends a payment of `amount`. The response may be awaited later, or never.
+    pub(super) fn send_payment(
         &self,
         pod: usize,
-        keyed: Keyed,
+        keyed: SendIdempotencyKey,
         amount: i64,
     ) -> BoxFuture<'static, ClientResponse> {
         let Some(url) = self.service.pod(pod).map(crate::service::Pod::url) else {
@@ -120,12 +121,12 @@ impl TestRun {
         let request = self
             .client
             .post(format!("{url}/payments"))
-            .header("x-scope", SCOPE)
-            .timeout(LIMIT)
+            .header("x-scope", TENANT_SCOPE)
+            .timeout(SCENARIO_WAIT_TIMEOUT)
             .json(&body);
         let request = match keyed {
-            Keyed::Yes => request.header("idempotency-key", &self.key),
-            Keyed::No => request,
+            SendIdempotencyKey::Yes => request.header("idempotency-key", &self.key),
+            SendIdempotencyKey::No => request,
         };
         async move {
             let Ok(answer) = request.send().await else {
@@ -143,9 +144,13 @@ impl TestRun {
         .boxed()
     }
 
-    /// Waits until `many` charges of the order wait at the provider.
-    pub(super) async fn held(&self, many: usize) -> Result<(), LabError> {
-        if self.desk().wait_for_held(&self.order, many, LIMIT).await {
+    /// Waits until `many` charge requests of the order are blocked at the provider.
+    pub(super) async fn wait_for_blocked_requests(&self, many: usize) -> Result<(), LabError> {
+        if self
+            .provider_control()
+            .wait_for_blocked_requests(&self.order, many, SCENARIO_WAIT_TIMEOUT)
+            .await
+        {
             return Ok(());
         }
         Err(LabError::Story(format!(
@@ -153,56 +158,72 @@ impl TestRun {
         )))
     }
 
-    /// Waits for `alone`. Returns `None` if a second call reaches the provider first, as happens
-    /// with a flawed service.
-    pub(super) async fn until_alone<T>(&self, alone: impl Future<Output = T>) -> Option<T> {
-        let desk = self.desk();
+    /// Awaits the future `alone`. Returns `None` if a second charge request reaches the provider first, as happens with
+    /// a flawed service.
+    pub(super) async fn await_unless_duplicate_charge<T>(
+        &self,
+        alone: impl Future<Output = T>,
+    ) -> Option<T> {
+        let desk = self.provider_control();
         tokio::select! {
             done = alone => Some(done),
-            _ = desk.wait_for_held(&self.order, 2, LIMIT) => None,
+            _ = desk.wait_for_blocked_requests(&self.order, 2, SCENARIO_WAIT_TIMEOUT) => None,
         }
     }
 
-    /// Releases the held charge requests, and waits until the order has a charge.
-    pub(super) async fn let_go(&self) -> Result<(), LabError> {
-        self.desk().release(&self.order);
-        if self.desk().wait_for_charge(&self.order, LIMIT).await {
+    /// Lets the charge requests that are blocked at the provider proceed, and waits until the order has a charge.
+    pub(super) async fn unblock_and_await_charge(&self) -> Result<(), LabError> {
+        self.provider_control().unblock_charge_requests(&self.order);
+        if self
+            .provider_control()
+            .wait_for_charge(&self.order, SCENARIO_WAIT_TIMEOUT)
+            .await
+        {
             return Ok(());
         }
         Err(LabError::Story("the provider made no charge".to_owned()))
     }
 
-    /// Waits until the order has that many charges, or until that takes too long.
-    pub(super) async fn settled(&self, many: usize) {
-        let desk = self.desk();
+    /// Waits until the order has `many` charges, or until the wait times out.
+    pub(super) async fn wait_for_charge_count(&self, many: usize) {
+        let desk = self.provider_control();
         let look = async {
-            while desk.charges(&self.order).len() < many {
+            while desk.list_order_charges(&self.order).len() < many {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(LIMIT, look).await.ok();
+        tokio::time::timeout(SCENARIO_WAIT_TIMEOUT, look).await.ok();
     }
 
     /// Sends the payment to pod 1, kills the pod at `point`, and returns the client's result.
-    pub(super) async fn dies_at(&mut self, point: StallPoint) -> Result<ClientResponse, LabError> {
-        let stalls = self.service.stalls();
-        stalls.hang(&self.order, point);
-        let asking = tokio::spawn(self.pay(1));
-        if !stalls.wait(&self.order, LIMIT).await {
+    pub(super) async fn pay_and_kill_pod(
+        &mut self,
+        point: InjectedHangPoint,
+    ) -> Result<ClientResponse, LabError> {
+        let stalls = self.service.hang_injection_handle();
+        stalls.set_hang_point(&self.order, point);
+        let asking = tokio::spawn(self.send_default_payment(1));
+        if !stalls
+            .wait_until_request_hangs(&self.order, SCENARIO_WAIT_TIMEOUT)
+            .await
+        {
             return Err(LabError::Story(
                 "the pod did not reach the point at which it is killed".to_owned(),
             ));
         }
         self.service.kill_pod(1);
-        stalls.release(&self.order);
+        stalls.remove_hang_point(&self.order);
         Ok(asking.await.unwrap_or(ClientResponse::Nothing))
     }
 
     /// Describes whether the charge in a response is one that the provider has for the order.
     /// Returns `None` if the response names no charge.
-    pub(super) fn same_charge(&self, response: &ClientResponse) -> Option<String> {
-        let charges = self.desk().charges(&self.order);
-        let charge = response.charge()?;
+    pub(super) fn describe_if_provider_has_charge(
+        &self,
+        response: &ClientResponse,
+    ) -> Option<String> {
+        let charges = self.provider_control().list_order_charges(&self.order);
+        let charge = response.charge_id()?;
         let known = charges.iter().any(|known| known.id == charge);
         Some(if known {
             "the same charge".to_owned()
@@ -211,27 +232,27 @@ impl TestRun {
         })
     }
 
-    /// Backdates the record by an hour, so that any lease has expired and the record is stuck.
-    pub(super) async fn an_hour_passes(&self) -> Result<(), LabError> {
+    /// Backdates the idempotency record by an hour, so that any lease has expired and the record is stuck.
+    pub(super) async fn backdate_record_one_hour(&self) -> Result<(), LabError> {
         let mut connection = self.database.connect().await?;
         sqlx::query(
             "UPDATE idempotency_keys
              SET locked_until = least(locked_until, clock_timestamp() - interval '1 hour'), updated_at = updated_at - interval '1 hour'
              WHERE scope = $1 AND key = $2 AND status = 'processing'",
         )
-        .bind(SCOPE)
+        .bind(TENANT_SCOPE)
         .bind(&self.key)
         .execute(&mut connection)
         .await?;
         Ok(connection.close().await?)
     }
 
-    /// Describes the record's status, or says that the record no longer exists.
-    pub(super) async fn record(&self) -> Result<String, LabError> {
+    /// Describes the status of the idempotency record, or says that the record no longer exists.
+    pub(super) async fn describe_record_status(&self) -> Result<String, LabError> {
         let mut connection = self.database.connect().await?;
         let status: Option<String> =
             sqlx::query_scalar("SELECT status FROM idempotency_keys WHERE scope = $1 AND key = $2")
-                .bind(SCOPE)
+                .bind(TENANT_SCOPE)
                 .bind(&self.key)
                 .fetch_optional(&mut connection)
                 .await?;

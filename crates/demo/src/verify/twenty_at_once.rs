@@ -4,52 +4,64 @@ use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
 
-use super::client_response::{among, charges};
-use super::{Observations, Row, Side, TestRun};
+use super::client_response::{format_charge_count, format_distinct_responses};
+use super::{ComparisonScenario, ScenarioExpectation, ScenarioFixture, ScenarioObservations};
 use crate::LabError;
-use crate::service::ServiceBehaviour;
+use crate::service::ServiceFlawSet;
 
-pub(super) static ROW: Row = Row {
+pub(super) static SCENARIO: ComparisonScenario = ComparisonScenario {
     name: "20 concurrent, same key",
     what: "Ten requests arrive at once, and ten more while the first charge is still waiting at \
      the provider.",
     provider_timeout: Duration::from_mins(3),
-    naive: Some(Side {
-        conduct: ServiceBehaviour::NAIVE,
+    naive: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::NAIVE_IDEMPOTENCY,
         expected: &["200, 200 with an empty body, 409", "1 charge"],
     }),
-    correct: Some(Side {
-        conduct: ServiceBehaviour::CORRECT,
+    correct: Some(ScenarioExpectation {
+        conduct: ServiceFlawSet::CORRECT,
         expected: &["201, 409", "1 charge"],
     }),
-    script: |stand| script(stand).boxed(),
+    script: |stand| run_scenario(stand).boxed(),
 };
 
-const HALF: usize = 10;
+const CONCURRENT_REQUESTS_PER_BURST: usize = 10;
 
-async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
-    stand.desk().hold(stand.order());
+async fn run_scenario(stand: &mut ScenarioFixture) -> Result<ScenarioObservations, LabError> {
+    stand
+        .provider_control()
+        .block_charge_requests(stand.order_id());
     // In a service that checks before it claims, ten requests pass the check before any claims the
     // key. The correct service never reaches this barrier.
-    stand.meetings().call(stand.order(), HALF);
-    let mut waiting: FuturesUnordered<_> = (0..HALF)
-        .map(|nth| tokio::spawn(stand.pay(nth % 2)))
+    stand
+        .race_barriers()
+        .set_barrier(stand.order_id(), CONCURRENT_REQUESTS_PER_BURST);
+    let mut waiting: FuturesUnordered<_> = (0..CONCURRENT_REQUESTS_PER_BURST)
+        .map(|nth| tokio::spawn(stand.send_default_payment(nth % 2)))
         .collect();
-    stand.held(1).await?;
-    waiting.extend((0..HALF).map(|nth| tokio::spawn(stand.pay(nth % 2))));
+    stand.wait_for_blocked_requests(1).await?;
+    waiting.extend(
+        (0..CONCURRENT_REQUESTS_PER_BURST)
+            .map(|nth| tokio::spawn(stand.send_default_payment(nth % 2))),
+    );
     let mut responses = Vec::new();
     let everybody_else = async {
-        while responses.len() < 2 * HALF - 1
+        while responses.len() < 2 * CONCURRENT_REQUESTS_PER_BURST - 1
             && let Some(Ok(answer)) = waiting.next().await
         {
             responses.push(answer);
         }
     };
-    stand.until_alone(everybody_else).await;
-    stand.let_go().await?;
+    stand.await_unless_duplicate_charge(everybody_else).await;
+    stand.unblock_and_await_charge().await?;
     while let Some(Ok(answer)) = waiting.next().await {
         responses.push(answer);
     }
-    let many = stand.desk().charges_for_order(stand.order());
-    Ok(Observations(vec![among(&responses), charges(many)]))
+    let many = stand
+        .provider_control()
+        .count_succeeded_or_open_charges(stand.order_id());
+    Ok(ScenarioObservations(vec![
+        format_distinct_responses(&responses),
+        format_charge_count(many),
+    ]))
 }

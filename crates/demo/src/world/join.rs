@@ -13,40 +13,40 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use crate::LabError;
-use crate::provider::Keys;
+use crate::provider::IdempotencySupport;
 
-const FILE: &str = "second-seat.json";
+const JOIN_FILE_NAME: &str = "second-seat.json";
 
 /// An invitation for the approver's console. Dropping it deletes the file.
 #[derive(Debug)]
-pub struct SecondOperator {
+pub struct ApproverInvitation {
     file: PathBuf,
     _own: Option<TempDir>,
 }
 
 /// The details that a second console needs to join a demo.
 #[derive(Debug)]
-pub struct JoinInfo {
+pub struct ApproverConnectionDetails {
     /// The address of the database, with the approver's database user.
     pub database: SecretString,
     /// The provider's base URL.
     pub provider: String,
     /// Whether the provider honours idempotency keys. Both consoles must assume the same.
-    pub keys: Keys,
+    pub keys: IdempotencySupport,
     /// The name of the first operator. The approver must have another name.
     pub first: String,
 }
 
 /// The reason why a console cannot join a demo.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum JoinError {
-    /// There is no file.
+pub enum JoinDemoError {
+    /// The directory lacks the file through which a second console joins the demo.
     #[error(
         "no demo is running in {0}. A demo ends when its first console is closed. Start one \
          with: unstuck demo"
     )]
     Gone(String),
-    /// Others may read or write the file, or it is not ours.
+    /// Other users may read or write the join file, or it belongs to another user.
     #[error(
         "{0} is not trusted, because it belongs to another user or other users can access \
          it. Start your own demo with: unstuck demo"
@@ -63,25 +63,28 @@ pub enum JoinError {
 /// The format of the join file. It omits the policy, because both consoles are the same version and
 /// have it built in.
 #[derive(Serialize, Deserialize)]
-struct Written {
+struct JoinFileContents {
     unstuck: String,
     database: String,
     provider: String,
-    keys: Keys,
+    keys: IdempotencySupport,
     first: String,
 }
 
-impl SecondOperator {
-    pub(super) fn open(server: Option<&Path>, seat: &JoinInfo) -> Result<Self, LabError> {
+impl ApproverInvitation {
+    pub(super) fn write_join_file(
+        server: Option<&Path>,
+        seat: &ApproverConnectionDetails,
+    ) -> Result<Self, LabError> {
         let own = match server {
             Some(_) => None,
             None => Some(tempfile::Builder::new().prefix("unstuck-seat-").tempdir()?),
         };
         let directory = server.or(own.as_ref().map(TempDir::path));
         let file = directory
-            .map(|directory| directory.join(FILE))
+            .map(|directory| directory.join(JOIN_FILE_NAME))
             .ok_or_else(|| std::io::Error::other("no directory"))?;
-        let written = Written {
+        let written = JoinFileContents {
             unstuck: env!("CARGO_PKG_VERSION").to_owned(),
             database: seat.database.expose_secret().to_owned(),
             provider: seat.provider.clone(),
@@ -105,38 +108,38 @@ impl SecondOperator {
     }
 }
 
-impl Drop for SecondOperator {
+impl Drop for ApproverInvitation {
     fn drop(&mut self) {
         // The file is already gone if the server's directory was removed first.
         let _ = fs::remove_file(&self.file);
     }
 }
 
-impl JoinInfo {
+impl ApproverConnectionDetails {
     /// Reads the join file in a directory.
     ///
     /// # Errors
-    /// [`JoinError`], whose message is meant for the user.
-    pub fn find(directory: &Path) -> Result<Self, JoinError> {
-        let file = directory.join(FILE);
+    /// [`JoinDemoError`], whose message is meant for the user.
+    pub fn read_from_directory(directory: &Path) -> Result<Self, JoinDemoError> {
+        let file = directory.join(JOIN_FILE_NAME);
         let name = || file.display().to_string();
         let Ok(about) = fs::symlink_metadata(&file) else {
-            return Err(JoinError::Gone(directory.display().to_string()));
+            return Err(JoinDemoError::Gone(directory.display().to_string()));
         };
         if !about.is_file()
             || about.uid() != nix::unistd::geteuid().as_raw()
             || about.mode() & 0o077 != 0
         {
-            return Err(JoinError::NotYours(name()));
+            return Err(JoinDemoError::NotYours(name()));
         }
         let text = fs::read_to_string(&file)
-            .map_err(|_| JoinError::Gone(directory.display().to_string()))?;
-        let written: Written =
-            serde_json::from_str(&text).map_err(|_| JoinError::NotThisVersion(name()))?;
+            .map_err(|_| JoinDemoError::Gone(directory.display().to_string()))?;
+        let written: JoinFileContents =
+            serde_json::from_str(&text).map_err(|_| JoinDemoError::NotThisVersion(name()))?;
         if written.unstuck != env!("CARGO_PKG_VERSION") {
-            return Err(JoinError::NotThisVersion(name()));
+            return Err(JoinDemoError::NotThisVersion(name()));
         }
-        let Written {
+        let JoinFileContents {
             database,
             provider,
             keys,
@@ -158,12 +161,12 @@ mod tests {
 
     use super::*;
 
-    fn seat() -> JoinInfo {
+    fn seat() -> ApproverConnectionDetails {
         let database = SecretString::from("postgres://lee:hunter2@127.0.0.1:1/d".to_owned());
-        JoinInfo {
+        ApproverConnectionDetails {
             database,
             provider: "http://127.0.0.1:2".to_owned(),
-            keys: Keys::Honoured,
+            keys: IdempotencySupport::Honoured,
             first: "dana".to_owned(),
         }
     }
@@ -172,14 +175,14 @@ mod tests {
     fn a_seat_is_found_by_its_owner_and_gone_with_its_world() {
         let server = tempfile::tempdir().unwrap();
         for place in [Some(server.path()), None] {
-            let open = SecondOperator::open(place, &seat()).unwrap();
+            let open = ApproverInvitation::write_join_file(place, &seat()).unwrap();
             let directory = open.directory().to_owned();
-            let mode = fs::metadata(directory.join(FILE))
+            let mode = fs::metadata(directory.join(JOIN_FILE_NAME))
                 .unwrap()
                 .permissions()
                 .mode();
             assert_eq!(mode & 0o777, 0o600);
-            let found = JoinInfo::find(&directory).unwrap();
+            let found = ApproverConnectionDetails::read_from_directory(&directory).unwrap();
             assert_eq!(
                 (found.first.as_str(), found.database.expose_secret()),
                 ("dana", seat().database.expose_secret())
@@ -187,8 +190,8 @@ mod tests {
             assert!(!format!("{found:?}{open:?}").contains("hunter2"));
             drop(open);
             assert!(matches!(
-                JoinInfo::find(&directory),
-                Err(JoinError::Gone(_))
+                ApproverConnectionDetails::read_from_directory(&directory),
+                Err(JoinDemoError::Gone(_))
             ));
         }
     }
@@ -196,16 +199,16 @@ mod tests {
     #[test]
     fn a_file_that_others_may_touch_or_another_version_wrote_is_not_trusted() {
         let server = tempfile::tempdir().unwrap();
-        let open = SecondOperator::open(Some(server.path()), &seat()).unwrap();
+        let open = ApproverInvitation::write_join_file(Some(server.path()), &seat()).unwrap();
         assert!(
-            SecondOperator::open(Some(server.path()), &seat()).is_err(),
+            ApproverInvitation::write_join_file(Some(server.path()), &seat()).is_err(),
             "never over a file that is there"
         );
-        let file = server.path().join(FILE);
+        let file = server.path().join(JOIN_FILE_NAME);
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
         assert!(matches!(
-            JoinInfo::find(server.path()),
-            Err(JoinError::NotYours(_))
+            ApproverConnectionDetails::read_from_directory(server.path()),
+            Err(JoinDemoError::NotYours(_))
         ));
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
         for text in [
@@ -216,8 +219,8 @@ mod tests {
             fs::write(&file, text).unwrap();
             assert!(
                 matches!(
-                    JoinInfo::find(server.path()),
-                    Err(JoinError::NotThisVersion(_))
+                    ApproverConnectionDetails::read_from_directory(server.path()),
+                    Err(JoinDemoError::NotThisVersion(_))
                 ),
                 "{text}"
             );
@@ -226,7 +229,10 @@ mod tests {
         fs::rename(&file, &real).unwrap();
         std::os::unix::fs::symlink(&real, &file).unwrap();
         assert!(
-            matches!(JoinInfo::find(server.path()), Err(JoinError::NotYours(_))),
+            matches!(
+                ApproverConnectionDetails::read_from_directory(server.path()),
+                Err(JoinDemoError::NotYours(_))
+            ),
             "a link"
         );
         drop(open);

@@ -3,27 +3,27 @@
 use sqlx::ConnectOptions;
 use sqlx::postgres::PgConnectOptions;
 
-use crate::cluster::{Cluster, ClusterError, LabDatabase, Login};
+use crate::cluster::{Cluster, ClusterError, DatabaseLogin, TemporaryDatabase};
 
 /// The role of a console's database user. Each is a group that `queries/install` grants privileges
 /// to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
-    /// Looks up, resumes and holds payments, and requests approvals.
+pub(super) enum ConsoleDatabaseRole {
+    /// An operator looks payments up at the provider, resumes them, puts them on hold, and requests approvals.
     Operator,
     /// Approves or refuses operators' requests.
     Approver,
 }
 
-impl Role {
-    fn name(self) -> &'static str {
+impl ConsoleDatabaseRole {
+    fn login_name_prefix(self) -> &'static str {
         match self {
             Self::Operator => "console",
             Self::Approver => "approver",
         }
     }
 
-    fn group(self) -> &'static str {
+    fn postgres_group_role(self) -> &'static str {
         match self {
             Self::Operator => "unstuck_operator",
             Self::Approver => "unstuck_approver",
@@ -31,29 +31,33 @@ impl Role {
     }
 }
 
-/// The console's `application_name`.
-const APPLICATION: &str = "unstuck";
+/// The PostgreSQL `application_name` of the console's connections.
+const POSTGRES_APPLICATION_NAME: &str = "unstuck";
 
 /// A login role and the ways to connect as it.
 #[derive(Debug, Clone)]
-pub struct ConsoleLogin {
+pub struct ConsoleDatabaseLogin {
     options: PgConnectOptions,
     url: String,
 }
 
-impl ConsoleLogin {
+impl ConsoleDatabaseLogin {
     pub(super) async fn create(
-        database: &mut LabDatabase,
+        database: &mut TemporaryDatabase,
         cluster: &Cluster,
-        role: Role,
+        role: ConsoleDatabaseRole,
     ) -> Result<Self, ClusterError> {
-        let login = database.create_login(role.name(), &[role.group()]).await?;
-        let options = database.login_options(&login).application_name(APPLICATION);
-        let url = url(database, cluster, &login, &options);
+        let login = database
+            .create_login(role.login_name_prefix(), &[role.postgres_group_role()])
+            .await?;
+        let options = database
+            .login_options(&login)
+            .application_name(POSTGRES_APPLICATION_NAME);
+        let url = build_login_url(database, cluster, &login, &options);
         Ok(Self { options, url })
     }
 
-    pub(super) fn options(&self) -> PgConnectOptions {
+    pub(super) fn connect_options(&self) -> PgConnectOptions {
         self.options.clone()
     }
 
@@ -64,13 +68,13 @@ impl ConsoleLogin {
 
 /// Builds the login's URL. It uses loopback for the demo's own server, and the configured address
 /// for an external one.
-fn url(
-    database: &LabDatabase,
+fn build_login_url(
+    database: &TemporaryDatabase,
     cluster: &Cluster,
-    login: &Login,
+    login: &DatabaseLogin,
     options: &PgConnectOptions,
 ) -> String {
-    match cluster.loopback() {
+    match cluster.tcp_port_and_password() {
         Some((port, _)) => {
             format!(
                 "postgres://{}:{}@127.0.0.1:{port}/{}?sslmode=disable",

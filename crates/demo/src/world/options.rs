@@ -5,41 +5,41 @@ use std::time::Duration;
 use crate::cluster::ClusterOptions;
 use crate::incident::Incident;
 use crate::provider::ProviderFeatures;
-use crate::system::System;
+use crate::system::OptionalDemoFeature;
 use crate::traffic::TrafficRate;
 
 /// The environment name of the demo's databases. Confirmation phrases begin with it.
-pub const ENVIRONMENT: &str = "demo";
+pub const DEMO_ENVIRONMENT_NAME: &str = "demo";
 /// The environment kind of the demo's databases.
 pub const ENVIRONMENT_KIND: &str = "demo";
 
 /// The options for starting a demo.
 #[derive(Debug, Clone)]
-pub struct WorldOptions {
+pub struct DemoEnvironmentOptions {
     /// The incident to produce, or `None` for an ordinary day.
     pub incident: Option<&'static Incident>,
-    /// The same seed produces the same incident.
+    /// The random seed. The same seed produces the same incident.
     pub seed: u64,
     /// The number of pods. An incident needs two.
     pub pods: usize,
     pub traffic: TrafficRate,
     /// The provider's features. The service is configured to match them.
     pub provider: ProviderFeatures,
-    /// The optional systems to run. An incident adds those that it needs.
-    pub systems: Vec<System>,
-    /// The time before the incident begins.
+    /// The optional demo features to run, such as webhooks and checkouts. An incident adds those that it needs.
+    pub systems: Vec<OptionalDemoFeature>,
+    /// The delay before the simulated incident begins.
     pub calm: Duration,
-    /// The duration of a lease. A record can only count as stuck after its lease has expired.
+    /// The duration of a worker's lease. An idempotency record can only count as stuck after its lease has expired.
     pub lease: Duration,
     /// How long a pod waits for the provider.
     pub provider_timeout: Duration,
     pub cluster: ClusterOptions,
 }
 
-impl WorldOptions {
+impl DemoEnvironmentOptions {
     /// The options of `unstuck demo`: a server chosen by the environment, traffic, and a short
     /// delay before the incident.
-    pub fn demo(incident: &'static Incident) -> Self {
+    pub fn for_demo_command(incident: &'static Incident) -> Self {
         Self {
             incident: Some(incident),
             cluster: ClusterOptions::from_env(),
@@ -48,7 +48,7 @@ impl WorldOptions {
     }
 
     /// The options for a test: the incident starts at once, without other traffic.
-    pub fn quiet(incident: Option<&'static Incident>) -> Self {
+    pub fn without_traffic(incident: Option<&'static Incident>) -> Self {
         Self {
             incident,
             traffic: TrafficRate::Off,
@@ -58,7 +58,7 @@ impl WorldOptions {
     }
 }
 
-impl Default for WorldOptions {
+impl Default for DemoEnvironmentOptions {
     fn default() -> Self {
         Self {
             incident: None,

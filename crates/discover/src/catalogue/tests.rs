@@ -3,13 +3,13 @@
 use crate::Column;
 
 #[test]
-fn words_are_read_from_what_the_server_makes_of_a_check() {
+fn allowed_values_are_read_from_check() {
     let checked = |rule: &str| {
         Column {
             checks: vec![rule.to_owned()],
             ..Column::default()
         }
-        .words()
+        .known_values()
     };
     let list = "CHECK (((status)::text = ANY ((ARRAY['it''s on'::character varying, 'off'::character varying])::text[])))";
     assert_eq!(checked(list), ["it's on", "off"]);
@@ -20,13 +20,13 @@ fn words_are_read_from_what_the_server_makes_of_a_check() {
 }
 
 #[test]
-fn a_comment_may_explain_the_words() {
+fn a_comment_may_explain_the_values() {
     let comment = Some("Status: 0 = pending, 1 = paid (card), 2 = failed".to_owned());
     let words = Column {
         comment,
         ..Column::default()
     }
-    .explained_words();
+    .values_explained_in_comment();
     assert_eq!(
         words
             .iter()

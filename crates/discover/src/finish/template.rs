@@ -2,90 +2,134 @@
 //!
 //! A value becomes a placeholder when it equals the same fact, such as the charge's id, in every example. It is copied
 //! only when all examples agree on it and it consists of payment terms or protocol text. Anything else may be a customer's data
-//! and becomes [`FILL_IN`].
+//! and becomes [`FILL_IN_MARKER`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rehearsal::changes::{Change, Changes};
-use rehearsal::history::Part;
-use rehearsal::value::{Encoding, StoredTime, decode, decoded, is_uuid, time_tolerance};
+use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
+use rehearsal::history::OperationRowKind;
+use rehearsal::value::{
+    DocumentEncoding, StoredTime, decode_json_document, decoded_or_original, is_uuid,
+    timestamp_tolerance_seconds,
+};
 use serde_json::{Map, Value};
 
-use super::{Operation, Outcome, sql};
+use super::{CompletedPaymentExample, ExamplePaymentOutcome, sql};
 use crate::Discovery;
-use crate::catalogue::{Column, Kind};
-use crate::lexicon::Sense as S;
-use crate::names::{senses, words};
+use crate::catalogue::{Column, ColumnTypeKind};
+use crate::lexicon::WordMeaning as S;
+use crate::names::{name_meanings, split_name_into_words};
 use crate::row;
-use crate::states::marked;
+use crate::states::state_implied_by_name;
 
 /// Stands for a value that a person has to supply. It is not a placeholder, so a configuration that has it is refused.
-pub const FILL_IN: &str = "{FILL_IN}";
+pub const FILL_IN_MARKER: &str = "{FILL_IN}";
 
-/// Words of fixed messages and paths that the lexicon of names does not have.
-const COMMON_WORDS: &str =
+/// Words of fixed messages and URL paths that the lexicon of table and column names does not have.
+const COMMON_MESSAGE_WORDS: &str =
     "a an the your was is has been not be could successfully funds thank you please again none v";
 
 /// The deepest JSON document that is turned into a template.
-const DEEPEST: usize = 8;
+const MAX_JSON_DEPTH: usize = 8;
 
-/// The value of one column or field in one example.
-pub(super) struct Sample<'a> {
-    pub(super) operation: &'a Operation,
+/// The value of one column or JSON field in one completed payment that serves as an example.
+pub(super) struct ExampleValue<'a> {
+    pub(super) operation: &'a CompletedPaymentExample,
     pub(super) value: Value,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Owner {
+enum PlaceholderOrigin {
     Record,
     Payment,
     Charge,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Conversion {
+enum PlaceholderConversion {
     None,
-    /// The column has whole units, and the value is in minor units.
+    /// The column holds major currency units, and the placeholder's value is in minor units.
     Minor,
     Lowercase,
     Uppercase,
 }
 
-/// Something that a placeholder stands for, and the column that has it in an example.
-struct Fact {
+/// A placeholder, and the column that holds its value in an example operation.
+struct PlaceholderSource {
     placeholder: String,
-    owner: Owner,
+    owner: PlaceholderOrigin,
     column: String,
-    conversion: Conversion,
-    /// What the name of a field with this value usually means.
+    conversion: PlaceholderConversion,
+    /// The usual meanings of the words in the name of a field that holds this placeholder's value.
     senses: &'static [S],
 }
 
-/// Placeholder, where its value is, and the meanings of names that suggest it. The first that fits is used.
-const FACTS: &[(&str, Owner, &str, &[S])] = &[
-    ("{ref}", Owner::Payment, "provider_ref", CHARGE),
-    ("{ref}", Owner::Record, "provider_ref", CHARGE),
+/// Each template placeholder with the row and mapped field that hold its value, and the meanings of names that suggest
+/// it. The first one that fits is used.
+const PLACEHOLDER_DEFINITIONS: &[(&str, PlaceholderOrigin, &str, &[S])] = &[
+    (
+        "{ref}",
+        PlaceholderOrigin::Payment,
+        "provider_ref",
+        CHARGE_ID_MEANINGS,
+    ),
+    (
+        "{ref}",
+        PlaceholderOrigin::Record,
+        "provider_ref",
+        CHARGE_ID_MEANINGS,
+    ),
     (
         "{order}",
-        Owner::Payment,
+        PlaceholderOrigin::Payment,
         "order_id",
         &[S::Order, S::Basket],
     ),
-    ("{order}", Owner::Record, "order_id", &[S::Order, S::Basket]),
-    ("{payment}", Owner::Payment, "id", PAYMENT),
-    ("{payment}", Owner::Record, "payment_id", PAYMENT),
-    ("{amount}", Owner::Payment, "amount", AMOUNT),
-    ("{currency}", Owner::Payment, "currency", &[S::Currency]),
-    ("{key}", Owner::Record, "key", &[S::Key, S::Idempotency]),
-    ("{scope}", Owner::Record, "scope", &[S::Tenant]),
+    (
+        "{order}",
+        PlaceholderOrigin::Record,
+        "order_id",
+        &[S::Order, S::Basket],
+    ),
+    (
+        "{payment}",
+        PlaceholderOrigin::Payment,
+        "id",
+        PAYMENT_MEANINGS,
+    ),
+    (
+        "{payment}",
+        PlaceholderOrigin::Record,
+        "payment_id",
+        PAYMENT_MEANINGS,
+    ),
+    (
+        "{amount}",
+        PlaceholderOrigin::Payment,
+        "amount",
+        AMOUNT_MEANINGS,
+    ),
+    (
+        "{currency}",
+        PlaceholderOrigin::Payment,
+        "currency",
+        &[S::Currency],
+    ),
+    (
+        "{key}",
+        PlaceholderOrigin::Record,
+        "key",
+        &[S::Key, S::Idempotency],
+    ),
+    ("{scope}", PlaceholderOrigin::Record, "scope", &[S::Tenant]),
 ];
 
-const CHARGE: &[S] = &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef];
-const PAYMENT: &[S] = &[S::Payment, S::Movement];
-const AMOUNT: &[S] = &[S::Amount, S::Total, S::Minor];
+const CHARGE_ID_MEANINGS: &[S] = &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef];
+const PAYMENT_MEANINGS: &[S] = &[S::Payment, S::Movement];
+const AMOUNT_MEANINGS: &[S] = &[S::Amount, S::Total, S::Minor];
 
-/// Roles whose columns change when an operation is finished, so their old values are of no use.
-const CHANGING: &[&str] = &[
+/// The mapped fields whose columns change when a payment is completed, so that their old values are of no use.
+const FIELDS_CHANGED_ON_COMPLETION: &[&str] = &[
     "status",
     "recovery_point",
     "response_code",
@@ -94,18 +138,22 @@ const CHANGING: &[&str] = &[
     "updated_at",
 ];
 
-pub(super) struct Templater<'a> {
-    pub(super) outcome: Outcome,
-    pub(super) changes: &'a Changes,
+pub(super) struct ValueTemplateBuilder<'a> {
+    pub(super) outcome: ExamplePaymentOutcome,
+    pub(super) changes: &'a InferredColumnChanges,
     found: &'a Discovery,
-    facts: Vec<Fact>,
+    facts: Vec<PlaceholderSource>,
 }
 
-impl<'a> Templater<'a> {
-    pub(super) fn new(found: &'a Discovery, outcome: Outcome, changes: &'a Changes) -> Self {
-        let mut facts = named_facts(found);
-        facts.extend(charge_facts());
-        facts.extend(other_columns(found, changes));
+impl<'a> ValueTemplateBuilder<'a> {
+    pub(super) fn new(
+        found: &'a Discovery,
+        outcome: ExamplePaymentOutcome,
+        changes: &'a InferredColumnChanges,
+    ) -> Self {
+        let mut facts = mapped_field_placeholders(found);
+        facts.extend(charge_placeholders());
+        facts.extend(column_placeholders(found, changes));
         Self {
             outcome,
             changes,
@@ -114,170 +162,219 @@ impl<'a> Templater<'a> {
         }
     }
 
-    pub(super) fn has_payments(&self) -> bool {
+    pub(super) fn has_payments_table(&self) -> bool {
         self.found.proposal.payments.is_some()
     }
 
-    pub(super) fn column(&self, column: &Column, samples: &[Sample<'_>]) -> Value {
-        let is_expiry = senses(&column.name).contains(&Some(S::Until));
+    pub(super) fn template_for_column(
+        &self,
+        column: &Column,
+        samples: &[ExampleValue<'_>],
+    ) -> Value {
+        let is_expiry = name_meanings(&column.name).contains(&Some(S::Until));
         let path = [column.name.as_str()];
         match column.kind() {
-            Kind::Instant | Kind::LocalTime if !is_expiry => {
-                time(samples).unwrap_or("{now}".into())
+            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime if !is_expiry => {
+                template_for_time_offset(samples).unwrap_or("{now}".into())
             }
-            Kind::Instant | Kind::LocalTime => time(samples).unwrap_or(FILL_IN.into()),
-            Kind::Text
-            | Kind::Bytes
-            | Kind::Enum
-            | Kind::Whole
-            | Kind::Decimal
-            | Kind::Uuid
-            | Kind::Date
-            | Kind::Bool
-            | Kind::Json
-            | Kind::Other => match (self.value(&path, samples), encoding(samples)) {
+            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime => {
+                template_for_time_offset(samples).unwrap_or(FILL_IN_MARKER.into())
+            }
+            ColumnTypeKind::Text
+            | ColumnTypeKind::Bytes
+            | ColumnTypeKind::Enum
+            | ColumnTypeKind::Whole
+            | ColumnTypeKind::Decimal
+            | ColumnTypeKind::Uuid
+            | ColumnTypeKind::Date
+            | ColumnTypeKind::Bool
+            | ColumnTypeKind::Json
+            | ColumnTypeKind::Other => match (
+                self.template_for_value(&path, samples),
+                common_json_encoding(samples),
+            ) {
                 // `[finish]` converts a document for a text or bytea column by itself.
-                (_, Some(Encoding::Json | Encoding::Bytes)) if column.kind() != Kind::Json => {
-                    self.value(&path, &inner(samples, decoded))
+                (_, Some(DocumentEncoding::Json | DocumentEncoding::Bytes))
+                    if column.kind() != ColumnTypeKind::Json =>
+                {
+                    self.template_for_value(&path, &nested_samples(samples, decoded_or_original))
                 }
-                (unknown, _) if unknown == FILL_IN => {
-                    self.same_name_on_record(column, samples).unwrap_or(unknown)
-                }
+                (unknown, _) if unknown == FILL_IN_MARKER => self
+                    .placeholder_by_column_name(column, samples)
+                    .unwrap_or(unknown),
                 (value, _) => value,
             },
         }
     }
 
-    /// The keys of a document that the service changes, with their values.
-    pub(super) fn changed_keys(
+    /// Returns a template for the JSON keys that the service changes when it completes a payment.
+    pub(super) fn template_for_changed_keys(
         &self,
         path: &[&str],
-        keys: &BTreeMap<String, Change>,
-        samples: &[Sample<'_>],
+        keys: &BTreeMap<String, ColumnChangeOnCompletion>,
+        samples: &[ExampleValue<'_>],
     ) -> Value {
         if !keys.keys().all(|key| row::is_field_name(key)) {
-            return FILL_IN.into();
+            return FILL_IN_MARKER.into();
         }
-        let field = |(key, change): (&String, &Change)| {
-            let samples = inner(samples, |value| {
-                decoded(value).get(key).cloned().unwrap_or_default()
+        let field = |(key, change): (&String, &ColumnChangeOnCompletion)| {
+            let samples = nested_samples(samples, |value| {
+                decoded_or_original(value)
+                    .get(key)
+                    .cloned()
+                    .unwrap_or_default()
             });
             let path = [path, &[key.as_str()]].concat();
             let value = match change {
-                Change::Keys(keys) if encoding(&samples).is_none() => {
-                    self.changed_keys(&path, keys, &samples)
+                ColumnChangeOnCompletion::Keys(keys)
+                    if common_json_encoding(&samples).is_none() =>
+                {
+                    self.template_for_changed_keys(&path, keys, &samples)
                 }
-                Change::Keys(_)
-                | Change::Set { .. }
-                | Change::Moved { .. }
-                | Change::Kept
-                | Change::Unclear => self.value(&path, &samples),
+                ColumnChangeOnCompletion::Keys(_)
+                | ColumnChangeOnCompletion::Set { .. }
+                | ColumnChangeOnCompletion::Moved { .. }
+                | ColumnChangeOnCompletion::Kept
+                | ColumnChangeOnCompletion::Unclear => self.template_for_value(&path, &samples),
             };
             (key.clone(), value)
         };
         Value::Object(keys.iter().map(field).collect())
     }
 
-    /// For a payment that could not be paired with its record, a column of the same name there is the best guess.
-    fn same_name_on_record(&self, column: &Column, samples: &[Sample<'_>]) -> Option<Value> {
+    /// Returns the placeholder of the idempotency record's column with the same name. That is the best guess for
+    /// payments that could not be paired with their records.
+    fn placeholder_by_column_name(
+        &self,
+        column: &Column,
+        samples: &[ExampleValue<'_>],
+    ) -> Option<Value> {
         let is_unpaired = samples
             .iter()
             .all(|sample| sample.operation.record.is_none());
         self.facts
             .iter()
-            .find(|fact| is_unpaired && fact.owner == Owner::Record && fact.column == column.name)
+            .find(|fact| {
+                is_unpaired && fact.owner == PlaceholderOrigin::Record && fact.column == column.name
+            })
             .map(|fact| fact.placeholder.as_str().into())
     }
 
-    /// `path` is the column's name followed by the JSON keys that lead to the value.
-    fn value(&self, path: &[&str], samples: &[Sample<'_>]) -> Value {
+    /// Returns the template for the samples of one value. `path` is the column's name followed by the JSON keys that
+    /// lead to the value.
+    fn template_for_value(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Value {
         let Some(first) = samples.first() else {
-            return FILL_IN.into();
+            return FILL_IN_MARKER.into();
         };
         if let Some(fields) = first.value.as_object() {
-            return self.object(path, fields, samples);
+            return self.template_for_object(path, fields, samples);
         }
-        if let Some(items) = first.value.as_array().filter(|_| path.len() <= DEEPEST) {
-            return self.list(path, items.len(), samples);
+        if let Some(items) = first
+            .value
+            .as_array()
+            .filter(|_| path.len() <= MAX_JSON_DEPTH)
+        {
+            return self.template_for_array(path, items.len(), samples);
         }
-        if let Some(encoding) = encoding(samples) {
-            return sql::encoded(encoding, &self.value(path, &inner(samples, decoded)));
+        if let Some(encoding) = common_json_encoding(samples) {
+            return sql::encoded_document_value(
+                encoding,
+                &self.template_for_value(path, &nested_samples(samples, decoded_or_original)),
+            );
         }
         if samples.iter().all(|sample| sample.value.is_null()) {
             return "{null}".into();
         }
-        self.placeholder(path, samples)
-            .or_else(|| self.reason(path, samples))
-            .or_else(|| time(samples))
-            .or_else(|| self.constant(path, samples))
-            .or_else(|| self.with_ids(path, samples))
-            .or_else(|| new_uuid(path, samples))
-            .unwrap_or(FILL_IN.into())
+        self.matching_placeholder(path, samples)
+            .or_else(|| self.decline_reason_placeholder(path, samples))
+            .or_else(|| template_for_time_offset(samples))
+            .or_else(|| self.constant_if_safe_to_copy(path, samples))
+            .or_else(|| self.template_for_url_path(path, samples))
+            .or_else(|| new_uuid_placeholder(path, samples))
+            .unwrap_or(FILL_IN_MARKER.into())
     }
 
-    /// A list that is equally long in every example.
-    fn list(&self, path: &[&str], length: usize, samples: &[Sample<'_>]) -> Value {
+    /// Returns the template for a JSON array, which must have the same length in every example.
+    fn template_for_array(
+        &self,
+        path: &[&str],
+        length: usize,
+        samples: &[ExampleValue<'_>],
+    ) -> Value {
         let has_length =
-            |sample: &Sample<'_>| sample.value.as_array().map(Vec::len) == Some(length);
+            |sample: &ExampleValue<'_>| sample.value.as_array().map(Vec::len) == Some(length);
         if !samples.iter().all(has_length) {
-            return FILL_IN.into();
+            return FILL_IN_MARKER.into();
         }
         let item = |nth| {
-            self.value(
+            self.template_for_value(
                 path,
-                &inner(samples, |list| list.get(nth).cloned().unwrap_or_default()),
+                &nested_samples(samples, |list| list.get(nth).cloned().unwrap_or_default()),
             )
         };
         Value::Array((0..length).map(item).collect())
     }
 
-    fn object(&self, path: &[&str], fields: &Map<String, Value>, samples: &[Sample<'_>]) -> Value {
-        if path.len() > DEEPEST || !fields.keys().all(|key| row::is_field_name(key)) {
-            return FILL_IN.into();
+    fn template_for_object(
+        &self,
+        path: &[&str],
+        fields: &Map<String, Value>,
+        samples: &[ExampleValue<'_>],
+    ) -> Value {
+        if path.len() > MAX_JSON_DEPTH || !fields.keys().all(|key| row::is_field_name(key)) {
+            return FILL_IN_MARKER.into();
         }
         let field = |key: &String| {
-            let inner = inner(samples, |value| value.get(key).cloned().unwrap_or_default());
+            let inner =
+                nested_samples(samples, |value| value.get(key).cloned().unwrap_or_default());
             let path = [path, &[key.as_str()]].concat();
-            (key.clone(), self.value(&path, &inner))
+            (key.clone(), self.template_for_value(&path, &inner))
         };
         Value::Object(fields.keys().map(field).collect())
     }
 
-    /// The placeholder of a fact that has this value in every example.
-    fn placeholder(&self, path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
+    /// Returns the placeholder whose value equals the sampled value in every example.
+    fn matching_placeholder(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
         let name = path.last()?;
         // Inside a document a placeholder keeps its column's type, so it cannot stand for "12" where the column has 12.
-        let has_type = |fact: &Fact, sample: &Sample<'_>| {
+        let has_type = |fact: &PlaceholderSource, sample: &ExampleValue<'_>| {
             path.len() == 1
-                || fact.value(sample.operation).map(Value::is_string)
+                || fact
+                    .value_in_example(sample.operation)
+                    .map(Value::is_string)
                     == Some(sample.value.is_string())
         };
-        let equal: Vec<&Fact> = self
+        let equal: Vec<&PlaceholderSource> = self
             .facts
             .iter()
             .filter(|fact| {
                 samples
                     .iter()
-                    .all(|sample| fact.equals(sample) && has_type(fact, sample))
+                    .all(|sample| fact.matches_sample(sample) && has_type(fact, sample))
             })
             .collect();
-        let by_name = equal.iter().find(|fact| fact.is_suggested_by(name));
-        let by_value = equal.first().filter(|_| is_distinctive(samples));
+        let by_name = equal.iter().find(|fact| fact.is_suggested_by_name(name));
+        let by_value = equal.first().filter(|_| has_distinctive_values(samples));
         by_name
             .or(by_value)
             .map(|fact| fact.placeholder.as_str().into())
     }
 
-    /// A decline code differs from one failure to the next, even if all examples have the same one.
-    fn reason(&self, path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
-        let name = senses(path.last()?);
+    /// Returns `{reason}` for a decline code, which differs from one failure to the next even if all examples have the
+    /// same one.
+    fn decline_reason_placeholder(
+        &self,
+        path: &[&str],
+        samples: &[ExampleValue<'_>],
+    ) -> Option<Value> {
+        let name = name_meanings(path.last()?);
         let has = |sense| name.contains(&Some(sense));
         let is_named_so = has(S::Reason) && !has(S::Type) || has(S::Code);
-        let is_code = |sample: &Sample<'_>| {
+        let is_code = |sample: &ExampleValue<'_>| {
             let text = sample.value.as_str();
             text.is_some_and(|text| !text.contains(' '))
         };
-        let is_providers = |sample: &Sample<'_>| {
+        let is_providers = |sample: &ExampleValue<'_>| {
             let reason = sample
                 .operation
                 .charge
@@ -287,30 +384,34 @@ impl<'a> Templater<'a> {
                 *reason == sample.value && !has(S::Status)
             })
         };
-        (self.outcome == Outcome::Failed && samples.iter().all(is_providers))
+        (self.outcome == ExamplePaymentOutcome::Failed && samples.iter().all(is_providers))
             .then(|| "{reason}".into())
     }
 
-    fn constant(&self, path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
+    fn constant_if_safe_to_copy(
+        &self,
+        path: &[&str],
+        samples: &[ExampleValue<'_>],
+    ) -> Option<Value> {
         let first = samples.first()?;
-        if is_personal(path) || samples.iter().any(|sample| sample.value != first.value) {
+        if is_personal_data_path(path) || samples.iter().any(|sample| sample.value != first.value) {
             return None;
         }
         let response_code = self
             .found
-            .separate_records()
+            .separate_idempotency_table()
             .and_then(|(_, roles)| roles.column("response_code"))
             .and_then(|column| first.operation.record.as_ref()?.get(column));
         let may_be_copied = match &first.value {
             Value::Bool(_) => true,
             Value::String(text) => {
-                is_fixed_wording(text)
-                    || is_protocol_text(path, text)
+                is_boilerplate_text(text)
+                    || is_media_type_or_safe_header(path, text)
                     || (samples.len() >= 3 && is_identifier(text))
             }
             Value::Number(number) => {
                 let names_status = path.last().is_some_and(|name| {
-                    senses(name)
+                    name_meanings(name)
                         .iter()
                         .flatten()
                         .any(|sense| [S::Status, S::Code, S::ResponseCode].contains(sense))
@@ -323,23 +424,23 @@ impl<'a> Templater<'a> {
         may_be_copied.then(|| first.value.clone())
     }
 
-    /// A path that ends with an id, such as `/payments/{payment}`.
-    fn with_ids(&self, path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
+    /// Returns the template for a URL path that ends with an id, such as `/payments/{payment}`.
+    fn template_for_url_path(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
         let ids = ["{ref}", "{payment}", "{order}"];
         let mut facts = self
             .facts
             .iter()
             .filter(|fact| ids.contains(&fact.placeholder.as_str()));
         facts.find_map(|fact| {
-            let prefix = |sample: &Sample<'_>| {
-                let id = row::text(fact.value(sample.operation)?)?;
+            let prefix = |sample: &ExampleValue<'_>| {
+                let id = row::scalar_text(fact.value_in_example(sample.operation)?)?;
                 let prefix = sample.value.as_str()?.strip_suffix(&id)?;
                 Some(prefix.to_owned())
             };
             let first = prefix(samples.first()?)?;
             let is_fixed = first.ends_with('/')
-                && !is_personal(path)
-                && is_fixed_wording(&first.replace("/v1/", "/"))
+                && !is_personal_data_path(path)
+                && is_boilerplate_text(&first.replace("/v1/", "/"))
                 && samples
                     .iter()
                     .all(|sample| prefix(sample).as_ref() == Some(&first));
@@ -348,104 +449,113 @@ impl<'a> Templater<'a> {
     }
 }
 
-impl Fact {
-    fn value<'o>(&self, operation: &'o Operation) -> Option<&'o Value> {
+impl PlaceholderSource {
+    fn value_in_example<'o>(&self, operation: &'o CompletedPaymentExample) -> Option<&'o Value> {
         let row = match self.owner {
-            Owner::Record => operation.record.as_ref(),
-            Owner::Payment => operation.payment.as_ref(),
-            Owner::Charge => operation.charge.as_ref(),
+            PlaceholderOrigin::Record => operation.record.as_ref(),
+            PlaceholderOrigin::Payment => operation.payment.as_ref(),
+            PlaceholderOrigin::Charge => operation.charge.as_ref(),
         };
         row?.get(&self.column)
     }
 
-    fn equals(&self, sample: &Sample<'_>) -> bool {
-        let Some(own) = self.value(sample.operation) else {
+    fn matches_sample(&self, sample: &ExampleValue<'_>) -> bool {
+        let Some(own) = self.value_in_example(sample.operation) else {
             return false;
         };
         match (self.conversion, own.as_f64(), sample.value.as_f64()) {
-            (Conversion::Minor, Some(whole), Some(minor)) => [100.0, 1000.0]
+            (PlaceholderConversion::Minor, Some(whole), Some(minor)) => [100.0, 1000.0]
                 .iter()
                 .any(|factor| (whole * factor - minor).abs() < 0.001),
-            (Conversion::Minor, ..) => false,
-            (Conversion::Lowercase, ..) => own
+            (PlaceholderConversion::Minor, ..) => false,
+            (PlaceholderConversion::Lowercase, ..) => own
                 .as_str()
                 .is_some_and(|own| sample.value == own.to_lowercase()),
-            (Conversion::Uppercase, ..) => own
+            (PlaceholderConversion::Uppercase, ..) => own
                 .as_str()
                 .is_some_and(|own| sample.value == own.to_uppercase()),
             // 12.50 and 12.5 are the same amount.
-            (Conversion::None, Some(own), Some(other)) => own.total_cmp(&other).is_eq(),
-            (Conversion::None, ..) => {
+            (PlaceholderConversion::None, Some(own), Some(other)) => own.total_cmp(&other).is_eq(),
+            (PlaceholderConversion::None, ..) => {
                 *own == sample.value
                     || is_copied_time(own, sample)
-                    || row::text(own).is_some_and(|own| Some(own) == row::text(&sample.value))
+                    || row::scalar_text(own)
+                        .is_some_and(|own| Some(own) == row::scalar_text(&sample.value))
             }
         }
     }
 
-    fn is_suggested_by(&self, name: &str) -> bool {
-        let mut meanings = senses(name).into_iter().flatten();
-        words(name) == words(&self.column) || meanings.any(|sense| self.senses.contains(&sense))
+    fn is_suggested_by_name(&self, name: &str) -> bool {
+        let mut meanings = name_meanings(name).into_iter().flatten();
+        split_name_into_words(name) == split_name_into_words(&self.column)
+            || meanings.any(|sense| self.senses.contains(&sense))
     }
 }
 
 /// Whether a sample repeats a time in another notation, such as with `Z` or in milliseconds.
-fn is_copied_time(original: &Value, sample: &Sample<'_>) -> bool {
-    let read = |value| StoredTime::read(value, sample.operation.finished_at?.0);
+fn is_copied_time(original: &Value, sample: &ExampleValue<'_>) -> bool {
+    let read = |value| StoredTime::from_stored_value(value, sample.operation.finished_at?.0);
     let times = read(&sample.value).zip(read(original));
     times.is_some_and(|(copy, original)| copy.is_copy_of(original))
 }
 
-/// The values of each sample one level further in.
-fn inner<'a>(samples: &[Sample<'a>], part: impl Fn(&Value) -> Value) -> Vec<Sample<'a>> {
-    let of_sample = |sample: &Sample<'a>| Sample {
+/// Returns the samples with each value replaced by a part of it, such as one JSON field.
+fn nested_samples<'a>(
+    samples: &[ExampleValue<'a>],
+    part: impl Fn(&Value) -> Value,
+) -> Vec<ExampleValue<'a>> {
+    let of_sample = |sample: &ExampleValue<'a>| ExampleValue {
         operation: sample.operation,
         value: part(&sample.value),
     };
     samples.iter().map(of_sample).collect()
 }
 
-/// The encoding in which every sample holds a document.
-fn encoding(samples: &[Sample<'_>]) -> Option<Encoding> {
-    let mut all = samples.iter().map(|sample| Some(decode(&sample.value)?.0));
+/// Returns the encoding in which every sample holds a JSON document, if all use the same one.
+fn common_json_encoding(samples: &[ExampleValue<'_>]) -> Option<DocumentEncoding> {
+    let mut all = samples
+        .iter()
+        .map(|sample| Some(decode_json_document(&sample.value)?.0));
     let first = all.next()??;
     all.all(|other| other == Some(first)).then_some(first)
 }
 
-/// The facts of the provider's charge, for a service whose rows lack them.
-fn charge_facts() -> impl Iterator<Item = Fact> {
+/// Returns the placeholders whose values come from the provider's charge, for a service whose rows lack those values.
+fn charge_placeholders() -> impl Iterator<Item = PlaceholderSource> {
     let names: [(&str, &[S]); 5] = [
-        ("ref", CHARGE),
-        ("amount_minor", AMOUNT),
+        ("ref", CHARGE_ID_MEANINGS),
+        ("amount_minor", AMOUNT_MEANINGS),
         ("currency", &[S::Currency]),
         ("currency_lower", &[S::Currency]),
         ("order", &[S::Order, S::Basket]),
     ];
-    names.into_iter().map(|(name, senses)| Fact {
+    names.into_iter().map(|(name, senses)| PlaceholderSource {
         placeholder: format!("{{{name}}}"),
-        owner: Owner::Charge,
+        owner: PlaceholderOrigin::Charge,
         column: name.to_owned(),
-        conversion: Conversion::None,
+        conversion: PlaceholderConversion::None,
         senses,
     })
 }
 
-fn named_facts(found: &Discovery) -> Vec<Fact> {
+fn mapped_field_placeholders(found: &Discovery) -> Vec<PlaceholderSource> {
     let mut facts = Vec::new();
-    for (placeholder, owner, role, senses) in FACTS {
+    for (placeholder, owner, role, senses) in PLACEHOLDER_DEFINITIONS {
         let roles = match owner {
-            Owner::Record => found.proposal.records.as_ref(),
-            Owner::Payment | Owner::Charge => found.proposal.payments.as_ref(),
+            PlaceholderOrigin::Record => found.proposal.records.as_ref(),
+            PlaceholderOrigin::Payment | PlaceholderOrigin::Charge => {
+                found.proposal.payments.as_ref()
+            }
         };
-        let Some((roles, [column])) = roles.map(|roles| (roles, roles.words(role))) else {
+        let Some((roles, [column])) = roles.map(|roles| (roles, roles.mapped_values(role))) else {
             continue;
         };
-        let owner = if found.proposal.key_is_on_payment() {
-            Owner::Payment
+        let owner = if found.proposal.is_key_on_payment_row() {
+            PlaceholderOrigin::Payment
         } else {
             *owner
         };
-        let fact = |placeholder: &str, conversion| Fact {
+        let fact = |placeholder: &str, conversion| PlaceholderSource {
             placeholder: placeholder.to_owned(),
             owner,
             column: column.clone(),
@@ -454,52 +564,60 @@ fn named_facts(found: &Discovery) -> Vec<Fact> {
         };
         if *role == "currency" {
             // A resume writes `{currency}` in capitals, however the column has it.
-            facts.push(fact(placeholder, Conversion::Uppercase));
-            facts.push(fact("{currency_lower}", Conversion::Lowercase));
+            facts.push(fact(placeholder, PlaceholderConversion::Uppercase));
+            facts.push(fact("{currency_lower}", PlaceholderConversion::Lowercase));
         } else {
-            facts.push(fact(placeholder, Conversion::None));
+            facts.push(fact(placeholder, PlaceholderConversion::None));
         }
         if *role == "amount" && roles.column("amount_unit") == Some("major") {
-            facts.push(fact("{amount_minor}", Conversion::Minor));
+            facts.push(fact("{amount_minor}", PlaceholderConversion::Minor));
         }
     }
     facts
 }
 
-/// `{record.COLUMN}` and `{payment.COLUMN}` for the columns that an unfinished operation already has.
-fn other_columns(found: &Discovery, changes: &Changes) -> Vec<Fact> {
+/// Returns `{record.COLUMN}` and `{payment.COLUMN}` placeholders for the columns that an unfinished payment and its
+/// idempotency record already have.
+fn column_placeholders(
+    found: &Discovery,
+    changes: &InferredColumnChanges,
+) -> Vec<PlaceholderSource> {
     let existing_payments = found
-        .payments()
-        .filter(|_| !found.proposal.inserts_payment());
+        .mapped_payments_table()
+        .filter(|_| !found.proposal.inserts_payment_on_completion());
     let owners = [
-        (Owner::Record, "record", found.separate_records()),
-        (Owner::Payment, "payment", existing_payments),
+        (
+            PlaceholderOrigin::Record,
+            "record",
+            found.separate_idempotency_table(),
+        ),
+        (PlaceholderOrigin::Payment, "payment", existing_payments),
     ];
     let mut facts = Vec::new();
     for (owner, prefix, mapped) in owners {
         let Some((table, roles)) = mapped else {
             continue;
         };
-        let part = if owner == Owner::Record {
-            Part::Record
+        let part = if owner == PlaceholderOrigin::Record {
+            OperationRowKind::Record
         } else {
-            Part::Payment
+            OperationRowKind::Payment
         };
         let is_known_early = |column: &&Column| {
-            let role = roles.role_of(&column.name);
-            *changes.of(part, &column.name) == Change::Kept
-                && role.is_none_or(|role| !CHANGING.contains(&role))
+            let role = roles.field_mapped_to_column(&column.name);
+            *changes.for_column(part, &column.name) == ColumnChangeOnCompletion::Kept
+                && role.is_none_or(|role| !FIELDS_CHANGED_ON_COMPLETION.contains(&role))
         };
         facts.extend(
             table
                 .columns
                 .iter()
                 .filter(is_known_early)
-                .map(|column| Fact {
+                .map(|column| PlaceholderSource {
                     placeholder: format!("{{{prefix}.{}}}", column.name),
                     owner,
                     column: column.name.clone(),
-                    conversion: Conversion::None,
+                    conversion: PlaceholderConversion::None,
                     senses: &[],
                 }),
         );
@@ -507,11 +625,11 @@ fn other_columns(found: &Discovery, changes: &Changes) -> Vec<Fact> {
     facts
 }
 
-/// Whether these values are unlikely to equal a fact by chance.
-fn is_distinctive(samples: &[Sample<'_>]) -> bool {
+/// Whether these values are unlikely to equal a placeholder's value by chance.
+fn has_distinctive_values(samples: &[ExampleValue<'_>]) -> bool {
     let values: BTreeSet<String> = samples
         .iter()
-        .filter_map(|sample| row::text(&sample.value))
+        .filter_map(|sample| row::scalar_text(&sample.value))
         .collect();
     let looks_like_id = |value: &String| {
         value.parse::<f64>().is_err() && value.contains(|c: char| c.is_ascii_digit())
@@ -519,13 +637,13 @@ fn is_distinctive(samples: &[Sample<'_>]) -> bool {
     values.len() >= 3 || !values.is_empty() && values.iter().all(looks_like_id)
 }
 
-/// A time that lies equally long after the finish in most examples.
-fn time(samples: &[Sample<'_>]) -> Option<Value> {
-    let read = |sample: &Sample<'_>| {
+/// Returns the template for a time that has the same offset from the payment's completion in most examples.
+fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<Value> {
+    let read = |sample: &ExampleValue<'_>| {
         let (finished_at, utc_offset) = sample.operation.finished_at?;
-        let time = StoredTime::read(&sample.value, finished_at)?;
+        let time = StoredTime::from_stored_value(&sample.value, finished_at)?;
         Some((
-            (time.instant(utc_offset) - finished_at).num_seconds(),
+            (time.utc_instant(utc_offset) - finished_at).num_seconds(),
             time.form,
         ))
     };
@@ -534,13 +652,14 @@ fn time(samples: &[Sample<'_>]) -> Option<Value> {
     let (middle, form) = *offsets.get(offsets.len() / 2)?;
     let near = offsets
         .iter()
-        .filter(|(offset, _)| (offset - middle).abs() <= time_tolerance(middle));
-    (near.count() * 10 >= offsets.len() * 9).then(|| sql::time(form, middle))
+        .filter(|(offset, _)| (offset - middle).abs() <= timestamp_tolerance_seconds(middle));
+    (near.count() * 10 >= offsets.len() * 9).then(|| sql::now_plus_offset_value(form, middle))
 }
 
-/// The id of an event or a request differs in every example, and is no fact of the payment.
-fn new_uuid(path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
-    let name = senses(path.last()?);
+/// Returns `{uuid}` for the id of an event or a request, which differs in every example and does not come from the
+/// payment.
+fn new_uuid_placeholder(path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
+    let name = name_meanings(path.last()?);
     let is_own_id = name
         .iter()
         .flatten()
@@ -549,8 +668,11 @@ fn new_uuid(path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
 }
 
 /// Whether a text is a media type, or the name or value of a header that is no credential.
-fn is_protocol_text(path: &[&str], text: &str) -> bool {
-    let names: Vec<String> = path.iter().flat_map(|name| words(name)).collect();
+fn is_media_type_or_safe_header(path: &[&str], text: &str) -> bool {
+    let names: Vec<String> = path
+        .iter()
+        .flat_map(|name| split_name_into_words(name))
+        .collect();
     let has = |any: &[&str]| names.iter().any(|name| any.contains(&name.as_str()));
     let is_media_type = text.starts_with("application/") || text.starts_with("text/");
     let is_header =
@@ -569,26 +691,26 @@ fn is_identifier(text: &str) -> bool {
 }
 
 /// Whether a column or any key on the way to a value is about a person.
-fn is_personal(path: &[&str]) -> bool {
+fn is_personal_data_path(path: &[&str]) -> bool {
     let personal = [S::Customer, S::Name, S::Card, S::Account, S::Tenant];
     let is_link = |name: &str| ["url", "location", "href"].contains(&name);
     path.iter()
-        .filter(|name| !is_link(name) && words(name) != ["event", "name"])
-        .flat_map(|name| senses(name))
+        .filter(|name| !is_link(name) && split_name_into_words(name) != ["event", "name"])
+        .flat_map(|name| name_meanings(name))
         .flatten()
         .any(|sense| personal.contains(&sense))
 }
 
 /// Whether a text has only payment terms and common words, as `payment.succeeded` or "Your card was declined." do.
-fn is_fixed_wording(text: &str) -> bool {
+fn is_boilerplate_text(text: &str) -> bool {
     let is_known = |word: &String| {
-        COMMON_WORDS.split(' ').any(|common| common == word)
-            || marked(word).is_some()
-            || senses(word).iter().all(Option::is_some)
+        COMMON_MESSAGE_WORDS.split(' ').any(|common| common == word)
+            || state_implied_by_name(word).is_some()
+            || name_meanings(word).iter().all(Option::is_some)
     };
     text.len() <= 80
         && text
             .chars()
             .all(|c| c.is_ascii_alphabetic() || " _-./,!".contains(c))
-        && words(text).iter().all(is_known)
+        && split_name_into_words(text).iter().all(is_known)
 }

@@ -1,39 +1,43 @@
 //! Asks the database which payment each charge of a look-up belongs to.
 
 use payments::evidence::{LookupOutcome, Observed};
-use payments::links::LinkColumn;
+use payments::links::ChargeLinkColumn;
 
-use super::{Found, LookUp};
+use super::{BatchLookUp, PartialLookUpResult};
 
-/// The number of look-ups whose charges are checked against the database in one query.
-const AT_ONCE: usize = 500;
+/// The number of provider look-ups whose charges are matched to payment rows in one database query.
+const CHARGE_MATCHING_BATCH_SIZE: usize = 500;
 
-impl LookUp<'_> {
-    pub(super) async fn attribute(&self, all: &mut [Found<'_>]) {
-        let is_translated =
-            self.links.has(LinkColumn::OrderCode) || self.links.has(LinkColumn::Reference);
-        let is_doubtful = |found: &&mut Found<'_>| {
+impl BatchLookUp<'_> {
+    pub(super) async fn attribute_charges_to_payments(&self, all: &mut [PartialLookUpResult<'_>]) {
+        let is_translated = self.links.has_link_for_column(ChargeLinkColumn::OrderCode)
+            || self.links.has_link_for_column(ChargeLinkColumn::Reference);
+        let is_doubtful = |found: &&mut PartialLookUpResult<'_>| {
             let stored = found.subject.own.provider_ref.as_ref();
             let mut charges = found.evidence.charges().iter();
-            charges.any(|hit| is_translated || !stored.is_some_and(|id| hit.is(id)))
+            charges.any(|hit| is_translated || !stored.is_some_and(|id| hit.is_known_by_id(id)))
         };
-        let mut doubtful: Vec<&mut Found<'_>> = all.iter_mut().filter(is_doubtful).collect();
-        for some in doubtful.chunks_mut(AT_ONCE) {
-            self.attribute_together(some).await;
+        let mut doubtful: Vec<&mut PartialLookUpResult<'_>> =
+            all.iter_mut().filter(is_doubtful).collect();
+        for some in doubtful.chunks_mut(CHARGE_MATCHING_BATCH_SIZE) {
+            self.attribute_charge_batch(some).await;
         }
     }
 
     /// Maps the order codes and references on the provider's charges to our own ids, and drops the
     /// charges of other payments.
-    async fn attribute_together(&self, all: &mut [&mut Found<'_>]) {
+    async fn attribute_charge_batch(&self, all: &mut [&mut PartialLookUpResult<'_>]) {
         let mut charges: Vec<Observed> = Vec::new();
         for found in &*all {
             charges.extend_from_slice(found.evidence.charges());
         }
-        let named = self.store.attribute(&mut charges, &self.links).await;
+        let named = self
+            .store
+            .attribute_charges_to_rows(&mut charges, &self.links)
+            .await;
         let mut charges = charges.into_iter();
         let mut first = 0;
-        for Found {
+        for PartialLookUpResult {
             subject, evidence, ..
         } in all.iter_mut().map(|found| &mut **found)
         {
@@ -64,7 +68,7 @@ impl LookUp<'_> {
                     &[]
                 }
             };
-            evidence.attribute(own, subject.life, &self.links, named);
+            evidence.attribute_charges(own, subject.life, &self.links, named);
         }
     }
 }

@@ -6,124 +6,143 @@ use std::collections::BTreeSet;
 use payments::calibration::Calibration;
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep, Observed};
 use payments::ids::ProviderRef;
-use payments::live::{Candidate, ChargeEvidence, Claim, ListItems, Origin, union};
+use payments::live::{
+    CandidateCharge, CandidateMatchStrength, EvidenceOrigin, ListedChargeCompleteness,
+    ProviderChargeCache, merge_touching_windows,
+};
 use payments::query::Window;
-use payments::time::{Instant, Seconds, age, stamp};
+use payments::time::{Instant, Seconds, age, format_timestamp};
 
-use super::{Basis, LookUp, Subject};
+use super::{BatchLookUp, EvidenceFreshness, PaymentBeingLookedUp};
 
 /// Fewer payments than this are always looked up one by one.
-const SMALLEST_GROUP: usize = 10;
+const MIN_PAYMENTS_FOR_LIST_LOOK_UP: usize = 10;
 
-/// If more time than this is missing from the evidence, asking about each payment is faster.
-const LONGEST_GAP: Seconds = Seconds(3 * 3_600);
-const LONGEST_GAP_IF_BUSY: Seconds = Seconds(1_800);
+/// If the provider's charges have not been listed for more time than this, asking about each payment is faster than
+/// listing them.
+const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
+const HIGH_VOLUME_MAX_UNLISTED_TIME: Seconds = Seconds(1_800);
 
-/// The age up to which a charge is used where refunds and disputes cannot be listed.
-const RECENT: Seconds = Seconds(300);
+/// The age up to which a saved charge is used without reading it again, at a provider that cannot list refunds and
+/// disputes.
+const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
 
 /// Charges that are at most twice this time apart are listed together.
-const MARGIN: Seconds = Seconds(30);
+const LIST_WINDOW_MARGIN: Seconds = Seconds(30);
 
-/// A period with fewer of the group's charges is not listed, because reading them by id is faster.
-const FEWEST_IN_PERIOD: usize = 3;
+/// A period with fewer of the batch's charges than this is not listed, because reading them by id is faster.
+const MIN_CHARGES_PER_PERIOD: usize = 3;
 
-impl LookUp<'_> {
-    /// Returns a result for each payment that needs no request of its own.
-    pub(super) async fn answer_from_lists(
+impl BatchLookUp<'_> {
+    /// Returns a look-up result for each payment that the provider's charge lists cover, so that it needs no request of
+    /// its own.
+    pub(super) async fn look_up_in_charge_lists(
         &mut self,
-        subjects: &[Subject<'_>],
+        subjects: &[PaymentBeingLookedUp<'_>],
     ) -> Vec<Option<Evidence>> {
         let list = self.account.scope.capabilities.list;
-        let is_possible = self.basis != Basis::Fresh
-            && subjects.len() >= SMALLEST_GROUP
+        let is_possible = self.basis != EvidenceFreshness::Fresh
+            && subjects.len() >= MIN_PAYMENTS_FOR_LIST_LOOK_UP
             && self.calibration == Calibration::Confirmed
-            && list.is_some_and(|list| list.items == ListItems::Whole)
+            && list.is_some_and(|list| list.items == ListedChargeCompleteness::Whole)
             && !self.account.provider().has_caveats_on_paid_charges();
-        if !is_possible || !self.list_missing_periods(subjects).await {
+        if !is_possible || !self.list_charges_in_uncovered_periods(subjects).await {
             return vec![None; subjects.len()];
         }
-        if self.basis == Basis::Saved {
-            self.answer_from_saved(subjects).await
+        if self.basis == EvidenceFreshness::Saved {
+            self.look_up_in_saved_charges(subjects).await
         } else {
-            self.answer_from_new_list(subjects).await
+            self.look_up_in_fresh_charge_list(subjects).await
         }
     }
 
-    /// Lists what the evidence lacks of the orders' lives. Returns false if that would take too long.
-    async fn list_missing_periods(&mut self, subjects: &[Subject<'_>]) -> bool {
-        let longest = if self.state.is_busy() {
-            LONGEST_GAP_IF_BUSY
+    /// Lists the provider's charges in those periods of the orders' lifetimes that have not been listed yet. Returns
+    /// false if that would take too long.
+    async fn list_charges_in_uncovered_periods(
+        &mut self,
+        subjects: &[PaymentBeingLookedUp<'_>],
+    ) -> bool {
+        let longest = if self.state.is_high_volume_shop() {
+            HIGH_VOLUME_MAX_UNLISTED_TIME
         } else {
-            LONGEST_GAP
+            MAX_UNLISTED_DURATION
         };
-        let gaps_of = |subject: &Subject<'_>| {
-            let request = self.proof_request(subject, None, Origin::Saved);
-            self.known.unlisted(request.whole_life(), &request)
+        let gaps_of = |subject: &PaymentBeingLookedUp<'_>| {
+            let request = self.absence_proof_request(subject, None, EvidenceOrigin::Saved);
+            self.known
+                .unlisted_periods(request.listable_order_period(), &request)
         };
         // A few old payments must not keep the others from sharing a list.
         let each = subjects.iter().map(gaps_of);
-        let short: Vec<Vec<Window>> = each.filter(|gaps| length(gaps) <= longest).collect();
-        let is_worth_it = short.len() >= SMALLEST_GROUP;
-        let gaps = union(short.into_iter().flatten());
-        if !is_worth_it || length(&gaps) > longest {
+        let short: Vec<Vec<Window>> = each
+            .filter(|gaps| total_duration(gaps) <= longest)
+            .collect();
+        let is_worth_it = short.len() >= MIN_PAYMENTS_FOR_LIST_LOOK_UP;
+        let gaps = merge_touching_windows(short.into_iter().flatten());
+        if !is_worth_it || total_duration(&gaps) > longest {
             return false;
         }
-        self.list(None, gaps, &[]).await;
+        self.list_charges_in_periods(None, gaps, &[]).await;
         true
     }
 
-    async fn answer_from_saved(&self, subjects: &[Subject<'_>]) -> Vec<Option<Evidence>> {
-        let saved: Vec<Option<Candidate>> = subjects
+    async fn look_up_in_saved_charges(
+        &self,
+        subjects: &[PaymentBeingLookedUp<'_>],
+    ) -> Vec<Option<Evidence>> {
+        let saved: Vec<Option<CandidateCharge>> = subjects
             .iter()
-            .map(|subject| self.only_proven_charge(subject))
+            .map(|subject| self.proven_sole_paid_charge(subject))
             .collect();
         let oldest = saved.iter().flatten().map(|one| one.read_at).min();
         let changed = match oldest {
-            Some(oldest) if oldest < self.asked_at => self.changed_since(oldest).await,
+            Some(oldest) if oldest < self.asked_at => self.refunded_or_disputed_since(oldest).await,
             Some(_) | None => None,
         };
-        let answer = |(subject, saved): (&Subject<'_>, Option<Candidate>)| {
-            let Candidate {
+        let answer = |(subject, saved): (&PaymentBeingLookedUp<'_>, Option<CandidateCharge>)| {
+            let CandidateCharge {
                 charge, read_at, ..
             } = saved?;
             let is_current = match &changed {
-                Some(changed) => !changed.iter().any(|id| charge.is(id)),
-                None => RECENT.after(read_at) >= self.asked_at,
+                Some(changed) => !changed.iter().any(|id| charge.is_known_by_id(id)),
+                None => MAX_SAVED_CHARGE_AGE.after(read_at) >= self.asked_at,
             };
-            let mut evidence = self.evidence_of(subject, charge);
-            evidence.mark_as_saved();
+            let mut evidence = self.evidence_for_single_charge(subject, charge);
+            evidence.mark_as_from_saved_evidence();
             is_current.then_some(evidence)
         };
         subjects.iter().zip(saved).map(answer).collect()
     }
 
-    /// The saved evidence says only when each charge was made. The charge itself is taken from a list
-    /// that this look-up has read.
-    async fn answer_from_new_list(&mut self, subjects: &[Subject<'_>]) -> Vec<Option<Evidence>> {
+    /// Looks payments up in a list of charges that this look-up fetches itself. Saved charges are used only for the
+    /// time at which each was made.
+    async fn look_up_in_fresh_charge_list(
+        &mut self,
+        subjects: &[PaymentBeingLookedUp<'_>],
+    ) -> Vec<Option<Evidence>> {
         let unread = subjects
             .iter()
-            .filter(|subject| self.only_paid_charge(&self.learned, subject).is_none());
+            .filter(|subject| self.sole_paid_charge(&self.learned, subject).is_none());
         let times: Vec<Instant> = unread
-            .filter_map(|subject| self.only_proven_charge(subject)?.charge.created_at)
+            .filter_map(|subject| self.proven_sole_paid_charge(subject)?.charge.created_at)
             .collect();
-        let mut periods = union(times.iter().map(|at| Window {
-            from: MARGIN.before(*at),
-            to: MARGIN.after(*at).min(self.asked_at),
+        let mut periods = merge_touching_windows(times.iter().map(|at| Window {
+            from: LIST_WINDOW_MARGIN.before(*at),
+            to: LIST_WINDOW_MARGIN.after(*at).min(self.asked_at),
         }));
         periods.retain(|Window { from, to }| {
-            times.iter().filter(|at| (from..=to).contains(at)).count() >= FEWEST_IN_PERIOD
+            times.iter().filter(|at| (from..=to).contains(at)).count() >= MIN_CHARGES_PER_PERIOD
         });
-        self.list(None, periods, &[]).await;
-        let answer = |subject: &Subject<'_>| {
-            self.only_proven_charge(subject)?;
-            let Candidate {
+        self.list_charges_in_periods(None, periods, &[]).await;
+        let answer = |subject: &PaymentBeingLookedUp<'_>| {
+            self.proven_sole_paid_charge(subject)?;
+            let CandidateCharge {
                 charge, read_at, ..
-            } = self.only_paid_charge(&self.learned, subject)?;
-            let mut evidence = self.evidence_of(subject, charge);
+            } = self.sole_paid_charge(&self.learned, subject)?;
+            let mut evidence = self.evidence_for_single_charge(subject, charge);
             evidence.steps.push(LookupStep {
                 asked: "the list of charges around the time of this one".to_owned(),
-                answered: format!("200, read at {}", stamp(read_at)),
+                answered: format!("200, read at {}", format_timestamp(read_at)),
                 ..LookupStep::default()
             });
             Some(evidence)
@@ -131,7 +150,11 @@ impl LookUp<'_> {
         subjects.iter().map(answer).collect()
     }
 
-    fn evidence_of(&self, subject: &Subject<'_>, charge: Observed) -> Evidence {
+    fn evidence_for_single_charge(
+        &self,
+        subject: &PaymentBeingLookedUp<'_>,
+        charge: Observed,
+    ) -> Evidence {
         Evidence {
             id: None,
             operator: subject.own.operator.clone(),
@@ -148,45 +171,52 @@ impl LookUp<'_> {
     }
 
     /// Returns a payment's paid charge, if the evidence proves that its order has no other.
-    fn only_proven_charge(&self, subject: &Subject<'_>) -> Option<Candidate> {
-        let request = self.proof_request(subject, None, Origin::Saved);
-        self.known.prove(&request).ok()?;
-        self.only_paid_charge(&self.known, subject)
+    fn proven_sole_paid_charge(
+        &self,
+        subject: &PaymentBeingLookedUp<'_>,
+    ) -> Option<CandidateCharge> {
+        let request = self.absence_proof_request(subject, None, EvidenceOrigin::Saved);
+        self.known.prove_all_charges_seen(&request).ok()?;
+        self.sole_paid_charge(&self.known, subject)
     }
 
-    fn only_paid_charge(&self, among: &ChargeEvidence, subject: &Subject<'_>) -> Option<Candidate> {
-        let mut candidates = among.candidates(&self.inquiry(subject));
+    fn sole_paid_charge(
+        &self,
+        among: &ProviderChargeCache,
+        subject: &PaymentBeingLookedUp<'_>,
+    ) -> Option<CandidateCharge> {
+        let mut candidates = among.candidate_charges(&self.candidate_charge_query(subject));
         let only = candidates.pop().filter(|_| candidates.is_empty())?;
         let stored = subject.sent.provider_ref.as_ref();
         let is_paid = subject.sent.account.is_none()
             && !subject.own.has_paid_sibling
-            && only.claim == Claim::Named
+            && only.claim == CandidateMatchStrength::Named
             && only.charge.class == Class::Succeeded
             && only.charge.money.refunded.unwrap_or_default() == 0
-            && only.charge.has_own_id_of(&subject.sent)
-            && stored.is_none_or(|id| only.charge.is(id));
+            && only.charge.matches_queried_ids(&subject.sent)
+            && stored.is_none_or(|id| only.charge.is_known_by_id(id));
         is_paid.then_some(only)
     }
 
-    /// Returns the charges that got a refund or a dispute, or `None` if those cannot be listed.
-    async fn changed_since(&self, from: Instant) -> Option<BTreeSet<ProviderRef>> {
+    /// Returns the charges that got a refund or a dispute since this time, or `None` if those cannot be listed.
+    async fn refunded_or_disputed_since(&self, from: Instant) -> Option<BTreeSet<ProviderRef>> {
         if !self.account.scope.capabilities.lists_changes {
             return None;
         }
         let window = Window {
-            from: RECENT.before(from),
+            from: MAX_SAVED_CHARGE_AGE.before(from),
             to: self.asked_at,
         };
         let changes = self
             .account
             .provider()
-            .changed_in(window, None)
+            .list_refunded_or_disputed(window, None)
             .await
             .ok()?;
         changes.refused.is_empty().then_some(changes.charges)
     }
 }
 
-fn length(periods: &[Window]) -> Seconds {
+fn total_duration(periods: &[Window]) -> Seconds {
     Seconds(periods.iter().map(|one| age(one.from, one.to).0).sum())
 }

@@ -2,132 +2,170 @@
 
 use std::collections::BTreeMap;
 
-use payments::evidence::{Evidence, FoundBy, LookupOutcome, Observed, OrderSearch};
+use payments::evidence::{
+    ChargeMatchBasis, Evidence, LookupOutcome, Observed, OrderChargeSearchCoverage,
+};
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::live::{Candidate, Claim};
+use payments::live::{CandidateCharge, CandidateMatchStrength};
 
-use super::{Found, LookUp};
+use super::{BatchLookUp, PartialLookUpResult};
 
 /// The most open charges that are read for one payment.
-const MOST_READ: usize = 25;
+const MAX_OPEN_CHARGES_READ: usize = 25;
 
-type Readings = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
+type LookUpsByCharge = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
 
-impl LookUp<'_> {
-    pub(super) async fn add_open_charges(&mut self, all: &mut [Found<'_>]) {
-        let mut candidates: Vec<Vec<Candidate>> =
-            all.iter().map(|found| self.candidates_of(found)).collect();
-        self.drop_those_of_other_rows(all, &mut candidates).await;
+impl BatchLookUp<'_> {
+    pub(super) async fn add_unmatched_charges(&mut self, all: &mut [PartialLookUpResult<'_>]) {
+        let mut candidates: Vec<Vec<CandidateCharge>> = all
+            .iter()
+            .map(|found| self.unmatched_charge_candidates(found))
+            .collect();
+        self.drop_charges_of_other_payments(all, &mut candidates)
+            .await;
         let mut queries = BTreeMap::new();
         for (found, candidates) in all.iter_mut().zip(&mut candidates) {
-            let unread = candidates.split_off(candidates.len().min(MOST_READ));
-            if unread.iter().any(|one| one.claim > Claim::SamePayerOnly) {
-                found.order_search = Some(OrderSearch::Incomplete {
+            let unread = candidates.split_off(candidates.len().min(MAX_OPEN_CHARGES_READ));
+            if unread
+                .iter()
+                .any(|one| one.claim > CandidateMatchStrength::SamePayerOnly)
+            {
+                found.order_search = Some(OrderChargeSearchCoverage::Incomplete {
                     why: format!(
-                        "more than {MOST_READ} charges that no payment records may be this \
+                        "more than {MAX_OPEN_CHARGES_READ} charges that no payment records may be this \
                          order's. If your application sends its order number, name that field in \
                          `links` under [providers]"
                     ),
                 });
             }
             let sent = &found.subject.sent;
-            for charge in unconfirmed(found).chain(candidates.iter().map(|one| &one.charge)) {
+            for charge in unconfirmed_charges(found).chain(candidates.iter().map(|one| &one.charge))
+            {
                 let key = (sent.account.clone(), charge.provider_ref.clone());
-                queries.insert(key, sent.about_charge(charge));
+                queries.insert(key, sent.for_single_charge(charge));
             }
         }
         let (keys, queries): (Vec<_>, Vec<_>) = queries.into_iter().unzip();
-        let read = Box::pin(self.account.provider().read_again(&queries)).await;
-        let readings: Readings = keys.into_iter().zip(read).collect();
+        let read = Box::pin(
+            self.account
+                .provider()
+                .fetch_current_charge_states(&queries),
+        )
+        .await;
+        let readings: LookUpsByCharge = keys.into_iter().zip(read).collect();
         for (found, candidates) in all.iter_mut().zip(candidates) {
-            confirm(found, &readings);
+            confirm_indexed_charges(found, &readings);
             for candidate in candidates {
-                self.add_candidate(found, candidate, &readings);
+                self.add_candidate_charge(found, candidate, &readings);
             }
         }
     }
 
-    fn candidates_of(&self, found: &Found<'_>) -> Vec<Candidate> {
+    fn unmatched_charge_candidates(&self, found: &PartialLookUpResult<'_>) -> Vec<CandidateCharge> {
         if found.order_search.is_none() || self.account.scope.capabilities.list.is_none() {
             return Vec::new();
         }
         let charges = found.evidence.charges();
-        let mut candidates = self.known.candidates(&self.inquiry(&found.subject));
+        let mut candidates = self
+            .known
+            .candidate_charges(&self.candidate_charge_query(&found.subject));
         let has_payer = charges.iter().any(|hit| !hit.is_unattributed())
-            || candidates.iter().any(|one| one.claim >= Claim::OfOrder);
+            || candidates
+                .iter()
+                .any(|one| one.claim >= CandidateMatchStrength::OfOrder);
         candidates.retain(|one| {
-            (has_payer || one.claim > Claim::SamePayerOnly)
-                && !charges.iter().any(|hit| hit.is_reading_of(&one.charge))
+            (has_payer || one.claim > CandidateMatchStrength::SamePayerOnly)
+                && !charges
+                    .iter()
+                    .any(|hit| hit.shares_main_id_with(&one.charge))
         });
         candidates
     }
 
-    /// A row may have recorded a charge since it was listed. If the database does not answer, all
-    /// candidates stay.
-    async fn drop_those_of_other_rows(&self, all: &[Found<'_>], candidates: &mut [Vec<Candidate>]) {
+    /// Drops the candidate charges that belong to other payment rows, which may have recorded them since they were
+    /// listed. If the database does not answer, all candidates stay.
+    async fn drop_charges_of_other_payments(
+        &self,
+        all: &[PartialLookUpResult<'_>],
+        candidates: &mut [Vec<CandidateCharge>],
+    ) {
         let unowned = candidates.iter().flatten();
         let unowned: BTreeMap<ProviderRef, Observed> = unowned
-            .filter(|one| one.claim < Claim::OfOrder)
+            .filter(|one| one.claim < CandidateMatchStrength::OfOrder)
             .map(|one| (one.charge.provider_ref.clone(), one.charge.clone()))
             .collect();
         let (ids, mut charges): (Vec<ProviderRef>, Vec<Observed>) = unowned.into_iter().unzip();
-        let Ok(named) = self.store.attribute(&mut charges, &self.links).await else {
+        let Ok(named) = self
+            .store
+            .attribute_charges_to_rows(&mut charges, &self.links)
+            .await
+        else {
             return;
         };
         let owners: BTreeMap<_, _> = ids.iter().zip(charges.iter().zip(&named)).collect();
         for (found, candidates) in all.iter().zip(candidates) {
             candidates.retain(|one| {
                 let owner = owners.get(&one.charge.provider_ref);
-                one.claim >= Claim::OfOrder
+                one.claim >= CandidateMatchStrength::OfOrder
                     || owner.is_none_or(|(charge, named)| {
-                        charge.may_belong_to(found.subject.own, named)
+                        charge.may_belong_to_order(found.subject.own, named)
                     })
             });
         }
     }
 
-    fn add_candidate(&mut self, found: &mut Found<'_>, candidate: Candidate, readings: &Readings) {
-        let mut charge = match reading_of(found, &candidate.charge, readings) {
+    fn add_candidate_charge(
+        &mut self,
+        found: &mut PartialLookUpResult<'_>,
+        candidate: CandidateCharge,
+        readings: &LookUpsByCharge,
+    ) {
+        let mut charge = match current_charge_state(found, &candidate.charge, readings) {
             Ok(mut charge) => {
-                charge.keep_ids_of(&candidate.charge);
+                charge.copy_missing_ids_from(&candidate.charge);
                 let account = found.subject.sent.account.clone();
-                self.learned.note_read(&charge, account, self.asked_at);
+                self.learned
+                    .record_fetched_charge(&charge, account, self.asked_at);
                 charge
             }
             Err(_) if candidate.read_at >= self.asked_at => candidate.charge,
-            Err(_) if candidate.claim == Claim::SamePayerOnly => return,
+            Err(_) if candidate.claim == CandidateMatchStrength::SamePayerOnly => return,
             Err(why) => {
                 let id = &candidate.charge.provider_ref;
                 let why = format!("{id} may be this order's charge, and could not be read: {why}");
-                found.order_search = Some(OrderSearch::Incomplete { why });
+                found.order_search = Some(OrderChargeSearchCoverage::Incomplete { why });
                 return;
             }
         };
         let mut own = found.evidence.charges().iter();
-        if candidate.claim == Claim::SamePayerOnly
+        if candidate.claim == CandidateMatchStrength::SamePayerOnly
             && !own.any(|hit| !hit.is_unattributed() && hit.has_same_payer_as(&charge))
         {
             return;
         }
         // The database ties those of the order to it, and drops those of other rows.
         charge.details.found_by = match candidate.claim {
-            Claim::Named => FoundBy::Id,
-            Claim::OfOrder | Claim::Unattributed | Claim::SamePayerOnly => FoundBy::AmountAndTime,
+            CandidateMatchStrength::Named => ChargeMatchBasis::Id,
+            CandidateMatchStrength::OfOrder
+            | CandidateMatchStrength::Unattributed
+            | CandidateMatchStrength::SamePayerOnly => ChargeMatchBasis::AmountAndTime,
         };
         found.evidence.add_charge(charge);
     }
 }
 
-fn unconfirmed<'f>(found: &'f Found<'_>) -> impl Iterator<Item = &'f Observed> {
+fn unconfirmed_charges<'f>(
+    found: &'f PartialLookUpResult<'_>,
+) -> impl Iterator<Item = &'f Observed> {
     let charges = found.evidence.charges().iter();
     charges.filter(|hit| found.unconfirmed.contains(&hit.provider_ref))
 }
 
-/// Replaces the charges from a search index by their new readings.
-fn confirm(found: &mut Found<'_>, readings: &Readings) {
-    let indexed: Vec<Observed> = unconfirmed(found).cloned().collect();
+/// Replaces each charge that came from a search index with the same charge as it was just read by its id.
+fn confirm_indexed_charges(found: &mut PartialLookUpResult<'_>, readings: &LookUpsByCharge) {
+    let indexed: Vec<Observed> = unconfirmed_charges(found).cloned().collect();
     for charge in indexed {
-        match reading_of(found, &charge, readings) {
+        match current_charge_state(found, &charge, readings) {
             Ok(current) => found.evidence.add_charge(current),
             Err(why) => {
                 let why = format!("{} could not be read by its id: {why}", charge.provider_ref);
@@ -137,11 +175,11 @@ fn confirm(found: &mut Found<'_>, readings: &Readings) {
     }
 }
 
-/// Returns a charge as it is now, and adds the requests for it to the look-up.
-fn reading_of(
-    found: &mut Found<'_>,
+/// Returns a charge as the provider has it now, and adds the requests that read it to the look-up result.
+fn current_charge_state(
+    found: &mut PartialLookUpResult<'_>,
     charge: &Observed,
-    readings: &Readings,
+    readings: &LookUpsByCharge,
 ) -> Result<Observed, String> {
     let key = (
         found.subject.sent.account.clone(),
@@ -152,7 +190,7 @@ fn reading_of(
     let current = reading
         .charges()
         .iter()
-        .find(|one| one.is(&charge.provider_ref));
+        .find(|one| one.is_known_by_id(&charge.provider_ref));
     current.cloned().ok_or_else(|| match &reading.outcome {
         LookupOutcome::Unreachable { why, .. } => why.clone(),
         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {

@@ -6,36 +6,41 @@ use std::time::Duration;
 
 use payments::calibration::Calibration;
 use payments::calibration::probe::PaidRow;
-use payments::evidence::{Observed, OrderSearch};
+use payments::evidence::{Observed, OrderChargeSearchCoverage};
 use payments::ids::ProviderAccount;
-use payments::live::{MissingProof, Origin, ProofRequest, Question, SearchResult};
+use payments::live::{
+    AbsenceProofRequest, AbsenceUnprovenReason, ChargeQueryMethod, EvidenceOrigin,
+    OrderSearchResult,
+};
 use payments::query::Window;
-use payments::time::{Seconds, stamp};
-use provider::AttemptPeriod;
+use payments::time::{Seconds, format_timestamp};
+use provider::AttemptPeriodListing;
 
-use super::{Basis, Found, LookUp, Subject};
-use crate::live::list_for_look_up;
+use super::{BatchLookUp, EvidenceFreshness, PartialLookUpResult, PaymentBeingLookedUp};
+use crate::live::list_charges_for_look_up;
 
-/// How long a ticket lists missing periods. The next look-up goes on where it ended.
-const SAVED_BUDGET: Duration = Duration::from_secs(20);
+/// The longest time that a provider look-up for a ticket spends listing the charges of uncovered periods. The next
+/// look-up continues where it ended.
+const SAVED_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(20);
 
-/// How long a look-up for a change lists. It has to be recent when the change is made.
-const FRESH_BUDGET: Duration = Duration::from_secs(45);
+/// The longest time that a provider look-up before changing a payment spends listing charges. It has to be recent when
+/// the change is made.
+const FRESH_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(45);
 
-/// The number of paid payments with which a search or a list is calibrated.
-const SAMPLES: usize = 2;
+/// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
+const CALIBRATION_SAMPLE_COUNT: usize = 2;
 
-/// How far from its row's times the charge of a sample is looked for.
-const SAMPLE_MARGIN: Seconds = Seconds(900);
+/// How long before and after a sampled payment row's times its charge is looked for.
+const CALIBRATION_WINDOW_MARGIN: Seconds = Seconds(900);
 
-impl LookUp<'_> {
-    pub(super) fn proof_request<'s>(
+impl BatchLookUp<'_> {
+    pub(super) fn absence_proof_request<'s>(
         &self,
-        subject: &'s Subject<'_>,
-        search: Option<SearchResult>,
-        accepts: Origin,
-    ) -> ProofRequest<'s> {
-        ProofRequest {
+        subject: &'s PaymentBeingLookedUp<'_>,
+        search: Option<OrderSearchResult>,
+        accepts: EvidenceOrigin,
+    ) -> AbsenceProofRequest<'s> {
+        AbsenceProofRequest {
             life: subject.life,
             account: subject.sent.account.as_ref(),
             asked_at: self.asked_at,
@@ -45,51 +50,69 @@ impl LookUp<'_> {
         }
     }
 
-    fn request_of<'s>(&self, found: &'s Found<'_>) -> ProofRequest<'s> {
+    fn absence_proof_request_for_result<'s>(
+        &self,
+        found: &'s PartialLookUpResult<'_>,
+    ) -> AbsenceProofRequest<'s> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
-        let accepts = if self.basis != Basis::Saved && !found.evidence.has_found_money() {
-            Origin::ThisProcess
+        let accepts = if self.basis != EvidenceFreshness::Saved
+            && !found.evidence.has_charge_that_moved_money()
+        {
+            EvidenceOrigin::ThisProcess
         } else {
-            Origin::Saved
+            EvidenceOrigin::Saved
         };
-        self.proof_request(&found.subject, found.search, accepts)
+        self.absence_proof_request(&found.subject, found.search, accepts)
     }
 
-    /// Sets how far the order of each answered look-up was searched.
-    pub(super) async fn search_orders(&mut self, all: &mut [Found<'_>]) {
-        let answered: Vec<&Found<'_>> = all.iter().filter(|one| one.was_answered()).collect();
-        self.calibrate_search(&answered).await;
+    /// Searches for the other charges of each payment's order, where the provider responded, and records how complete
+    /// that search was.
+    pub(super) async fn search_order_charges(&mut self, all: &mut [PartialLookUpResult<'_>]) {
+        let answered: Vec<&PartialLookUpResult<'_>> =
+            all.iter().filter(|one| one.provider_responded()).collect();
+        self.calibrate_charge_search(&answered).await;
         let mut missing: BTreeMap<Option<ProviderAccount>, (Vec<Window>, Vec<&Observed>)> =
             BTreeMap::new();
         for found in &answered {
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
                 .or_default();
-            periods.extend(self.known.periods_to_list(&self.request_of(found)));
+            periods.extend(
+                self.known
+                    .periods_to_list(&self.absence_proof_request_for_result(found)),
+            );
             let own = found.evidence.charges().iter();
-            charges.extend(own.filter(|hit| hit.has_own_id_of(&found.subject.sent)));
+            charges.extend(own.filter(|hit| hit.matches_queried_ids(&found.subject.sent)));
         }
         for (account, (periods, charges)) in missing {
-            self.list(account, periods, &charges).await;
+            self.list_charges_in_periods(account, periods, &charges)
+                .await;
         }
-        let lacks_calibration = |found: &&Found<'_>| {
-            let proof = self.known.prove(&self.request_of(found));
-            proof == Err(MissingProof::Uncalibrated(Question::List))
+        let lacks_calibration = |found: &&PartialLookUpResult<'_>| {
+            let proof = self
+                .known
+                .prove_all_charges_seen(&self.absence_proof_request_for_result(found));
+            proof == Err(AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List))
         };
         if answered.iter().any(lacks_calibration) {
-            self.calibrate_list().await;
+            self.calibrate_charge_list().await;
         }
-        for found in all.iter_mut().filter(|one| one.was_answered()) {
-            found.order_search = Some(match self.known.prove(&self.request_of(found)) {
-                Ok(proof) => OrderSearch::Complete(proof),
-                Err(missing) => self.without_proof(&missing),
-            });
+        for found in all.iter_mut().filter(|one| one.provider_responded()) {
+            found.order_search = Some(
+                match self
+                    .known
+                    .prove_all_charges_seen(&self.absence_proof_request_for_result(found))
+                {
+                    Ok(proof) => OrderChargeSearchCoverage::Complete(proof),
+                    Err(missing) => self.incomplete_order_search_status(&missing),
+                },
+            );
         }
     }
 
-    /// Lists periods, and adds them to the evidence.
-    pub(super) async fn list(
+    /// Lists the provider's charges in these periods, and adds them to the evidence.
+    pub(super) async fn list_charges_in_periods(
         &mut self,
         account: Option<ProviderAccount>,
         periods: Vec<Window>,
@@ -99,14 +122,15 @@ impl LookUp<'_> {
             return;
         }
         let budget = match self.basis {
-            Basis::Saved => SAVED_BUDGET,
-            Basis::Fresh | Basis::FreshInBulk => FRESH_BUDGET,
+            EvidenceFreshness::Saved => SAVED_LOOK_UP_TIME_LIMIT,
+            EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => FRESH_LOOK_UP_TIME_LIMIT,
         };
-        let listing = list_for_look_up(self.account, &self.state, account, periods, found, budget);
+        let listing =
+            list_charges_for_look_up(self.account, &self.state, account, periods, found, budget);
         match Box::pin(listing).await {
             Ok(listed) => {
-                self.known.add(&listed);
-                self.learned.add(&listed);
+                self.known.merge_all(&listed);
+                self.learned.merge_all(&listed);
             }
             Err(problem) => self.list_failure = Some(problem.to_string()),
         }
@@ -115,28 +139,39 @@ impl LookUp<'_> {
     /// Returns paid payments whose charges a question with this delay has to show.
     ///
     /// Without any, the question counts for this look-up. Its calibration then limits the answer.
-    async fn samples(&mut self, question: Question, delay: Seconds) -> Vec<PaidRow> {
+    async fn calibration_samples(
+        &mut self,
+        question: ChargeQueryMethod,
+        delay: Seconds,
+    ) -> Vec<PaidRow> {
         let mut rows = Vec::new();
         if self.calibration == Calibration::Confirmed {
-            match self.store.paid_samples(self.account.name(), delay).await {
+            match self
+                .store
+                .paid_payments_for_calibration(self.account.name(), delay)
+                .await
+            {
                 Ok(paid) => rows = paid,
                 Err(_) => return rows,
             }
         }
         if rows.is_empty() {
-            self.known.note_calibrated(question, self.asked_at);
+            self.known.record_calibration(question, self.asked_at);
         }
-        rows.truncate(SAMPLES);
+        rows.truncate(CALIBRATION_SAMPLE_COUNT);
         rows
     }
 
-    async fn calibrate_search(&mut self, all: &[&Found<'_>]) {
-        let is_paid = |found: &&Found<'_>| matches!(found.search, Some(SearchResult::Paid { .. }));
-        let is_needed = |found: &&Found<'_>| {
+    async fn calibrate_charge_search(&mut self, all: &[&PartialLookUpResult<'_>]) {
+        let is_paid = |found: &&PartialLookUpResult<'_>| {
+            matches!(found.search, Some(OrderSearchResult::Paid { .. }))
+        };
+        let is_needed = |found: &&PartialLookUpResult<'_>| {
             found.search.is_some()
-                && !self
-                    .known
-                    .is_calibrated(Question::Search, &self.request_of(found))
+                && !self.known.is_calibrated(
+                    ChargeQueryMethod::Search,
+                    &self.absence_proof_request_for_result(found),
+                )
         };
         if !all.iter().any(is_needed) {
             return;
@@ -145,30 +180,39 @@ impl LookUp<'_> {
         let mut has_found = all.iter().any(is_paid);
         if !has_found {
             let samples = self
-                .samples(Question::Search, provider.terms().settle)
+                .calibration_samples(
+                    ChargeQueryMethod::Search,
+                    provider.key_retention_and_delays().settle,
+                )
                 .await;
             let mut queries = Vec::new();
             for row in samples {
-                queries.push(row.query_without_id(&self.links));
+                queries.push(row.lookup_without_provider_id(&self.links));
             }
-            let replies = Box::pin(provider.lookup_many(&queries, AttemptPeriod::Skip)).await;
+            let replies =
+                Box::pin(provider.lookup_many(&queries, AttemptPeriodListing::Skip)).await;
             let mut searches = replies.iter().map(|reply| reply.search);
-            has_found = searches.any(|search| matches!(search, Some(SearchResult::Paid { .. })));
+            has_found =
+                searches.any(|search| matches!(search, Some(OrderSearchResult::Paid { .. })));
         }
         if has_found {
-            self.known.note_calibrated(Question::Search, self.asked_at);
+            self.known
+                .record_calibration(ChargeQueryMethod::Search, self.asked_at);
             self.learned
-                .note_calibrated(Question::Search, self.asked_at);
+                .record_calibration(ChargeQueryMethod::Search, self.asked_at);
         }
     }
 
-    /// Lists the time of a paid payment. The list is calibrated if it shows a charge of our rows.
-    async fn calibrate_list(&mut self) {
+    /// Tests the provider's charge list by listing the time around a paid payment. It passes if it shows a charge that
+    /// belongs to one of our rows.
+    async fn calibrate_charge_list(&mut self) {
         let Some(list) = self.account.scope.capabilities.list else {
             return;
         };
         let end = list.lag.before(self.asked_at);
-        let samples = self.samples(Question::List, list.longest_delay()).await;
+        let samples = self
+            .calibration_samples(ChargeQueryMethod::List, list.longest_listing_delay())
+            .await;
         let Some(account) = samples.first().map(|row| row.account.clone()) else {
             return;
         };
@@ -176,29 +220,43 @@ impl LookUp<'_> {
             .iter()
             .flat_map(|row| [row.created_at, row.changed_at]);
         let around = |at| Window {
-            from: SAMPLE_MARGIN.before(at),
-            to: SAMPLE_MARGIN.after(at).min(end),
+            from: CALIBRATION_WINDOW_MARGIN.before(at),
+            to: CALIBRATION_WINDOW_MARGIN.after(at).min(end),
         };
-        self.list(account, times.map(around).collect(), &[]).await;
+        self.list_charges_in_periods(account, times.map(around).collect(), &[])
+            .await;
     }
 
-    fn without_proof(&self, missing: &MissingProof) -> OrderSearch {
+    fn incomplete_order_search_status(
+        &self,
+        missing: &AbsenceUnprovenReason,
+    ) -> OrderChargeSearchCoverage {
         let why = match (missing, &self.list_failure) {
-            (MissingProof::NoQuestion | MissingProof::Uncalibrated(Question::Search), _) => {
-                return OrderSearch::KnownAttempts;
+            (
+                AbsenceUnprovenReason::NoQuestion
+                | AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::Search),
+                _,
+            ) => {
+                return OrderChargeSearchCoverage::KnownAttempts;
             }
             // The provider rejects the request itself, so this account has no list of that time.
-            (_, Some(why)) if why.starts_with("400") => return OrderSearch::KnownAttempts,
-            (MissingProof::Uncalibrated(Question::List), None) => format!(
+            (_, Some(why)) if why.starts_with("400") => {
+                return OrderChargeSearchCoverage::KnownAttempts;
+            }
+            (AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List), None) => format!(
                 "the provider's list shows none of our paid payments, so it may cover another \
                  location or account. Check `list_parameters` in [providers.{}]",
                 self.account.name()
             ),
-            (MissingProof::Uncalibrated(Question::List), Some(why)) => {
+            (AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List), Some(why)) => {
                 format!("the provider's list could not be tested: {why}")
             }
-            (MissingProof::Unlisted(Window { from, to }), failure) => {
-                let period = format!("the charges from {} to {}", stamp(*from), stamp(*to));
+            (AbsenceUnprovenReason::Unlisted(Window { from, to }), failure) => {
+                let period = format!(
+                    "the charges from {} to {}",
+                    format_timestamp(*from),
+                    format_timestamp(*to)
+                );
                 match failure {
                     Some(why) => format!("{period} could not be searched: {why}"),
                     None => format!(
@@ -208,6 +266,6 @@ impl LookUp<'_> {
                 }
             }
         };
-        OrderSearch::Incomplete { why }
+        OrderChargeSearchCoverage::Incomplete { why }
     }
 }

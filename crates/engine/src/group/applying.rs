@@ -9,70 +9,79 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guard::log::Outcome;
-use guard::plan::{Armed, promised_command};
+use guard::plan::{Armed, planned_external_command};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordFacts;
+use guard::record_facts::RecordWithHistory;
 use guard::saved_plan::{
-    Completion, Confirmed, Next, SavedStep, Start, Status, StepReport, StepResult,
+    ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction, PlanStepReport, PlanStepResult,
+    PlanStepStatus, PlanStepVerification, SavedPlanStep,
 };
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, RecordId};
-use store::contradictions::Contradiction;
+use store::contradictions::ContradictedChange;
 
-use super::canary::{RuleCheck, SatisfiedRules, earlier_objection};
-use super::watcher::Watcher;
-use super::{BATCH, fresh_basis};
-use crate::ask_provider::Basis;
+use super::canary::{CanaryRuleCheckResult, SatisfiedRules, blocking_reason_from_earlier_runs};
+use super::watcher::BatchProgressReporter;
+use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
+use crate::ask_provider::EvidenceFreshness;
 use crate::clock;
-use crate::executor::{EvidenceStorage, FinalCheck};
-use crate::session::{Session, Stopped, is_unanswered};
+use crate::executor::{EvidenceStorage, FinalProviderCheck};
+use crate::session::{RecordError, Session, is_provider_unreachable};
 
-/// The size of the batch that contains the canary.
-const FIRST_BATCH: usize = 10;
+/// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
+/// the others.
+const FIRST_BATCH_SIZE: usize = 10;
 
-/// The size of a batch that only requests approval. It changes no payment, so it needs no canary.
-const APPROVAL_REQUEST_BATCH: usize = 500;
+/// The size of a batch that only requests approval. It changes no payment, so none has to be tried alone first.
+const APPROVAL_REQUEST_BATCH_SIZE: usize = 500;
 
-/// In a plan of up to this many payments, every change gets a separate final check.
-pub const SMALL_PLAN: usize = 10;
+/// In a resume plan of up to this many payments, the provider is asked once more before every change.
+pub const SMALL_PLAN_MAX_STEPS: usize = 10;
 
-/// The seconds for which a step waits after its command, which may only have asked for a webhook.
-pub const WAIT_AFTER_COMMAND: usize = 10;
+/// The seconds to wait for the service after a resume's configured command, which may only have asked for a webhook.
+pub const SECONDS_TO_WAIT_AFTER_COMMAND: usize = 10;
 
-const STOPPED: &str = "An earlier step did not end as planned, so the run stopped.";
-const INTERRUPTED: &str = "The run was interrupted.";
-const PROVIDER_IS_DOWN: &str =
+const UNEXPECTED_RESULT_STOP_MESSAGE: &str =
+    "An earlier step did not end as planned, so the run stopped.";
+const INTERRUPTED_MESSAGE: &str = "The run was interrupted.";
+const PROVIDER_DOWN_MESSAGE: &str =
     "The provider did not answer about any payment of a batch, so the run stopped.";
 
-pub struct Applying<'a> {
+pub struct ApplyPlanJob<'a> {
     session: &'a Session,
-    plan: &'a Confirmed,
-    /// The steps that have no result yet.
-    rest: &'a [SavedStep],
-    /// The steps that earlier runs carried out.
+    plan: &'a ConfirmedPlan,
+    /// The resume steps that have no result yet.
+    rest: &'a [SavedPlanStep],
+    /// The resume steps that earlier runs of the plan carried out.
     applied: BTreeSet<PlanHash>,
-    /// The kinds of step, such as `adopt`, whose canary was verified. Each kind writes other rows.
+    /// The kinds of resume step, such as `adopt`, whose first change (the canary) was verified. Each kind writes other
+    /// rows.
     verified: BTreeSet<&'a str>,
-    /// The reason why the run has stopped.
+    /// The reason why this run of the resume plan has stopped.
     halted: Option<&'static str>,
-    /// The contradictions that earlier runs have logged.
-    earlier: Vec<Contradiction>,
-    /// The reason why those keep this plan from making any change.
+    /// The results that contradicted their resume plan, as earlier runs wrote them to the audit log.
+    earlier: Vec<ContradictedChange>,
+    /// The reason why unexpected results of earlier runs keep this resume plan from making any change.
     objection: Option<String>,
-    watcher: Watcher<'a>,
+    watcher: BatchProgressReporter<'a>,
 }
 
-/// A step of the current batch, and its result once it has one.
-struct Slot<'a> {
-    step: &'a SavedStep,
-    result: Option<StepResult>,
+/// A resume step of the current batch, and its result once it has one.
+struct PlanStepWithResult<'a> {
+    step: &'a SavedPlanStep,
+    result: Option<PlanStepResult>,
 }
 
-impl<'a> Applying<'a> {
-    pub async fn start(session: &'a Session, plan: &'a Confirmed) -> Result<Self, StoreError> {
-        let applied = session.store.applied(plan.steps()).await?;
-        let earlier = session.store.contradictions().await?;
-        let objection = Box::pin(earlier_objection(session, plan.steps(), &earlier)).await;
+impl<'a> ApplyPlanJob<'a> {
+    pub async fn start(session: &'a Session, plan: &'a ConfirmedPlan) -> Result<Self, StoreError> {
+        let applied = session.store.applied_plan_step_hashes(plan.steps()).await?;
+        let earlier = session.store.recent_contradicted_changes().await?;
+        let objection = Box::pin(blocking_reason_from_earlier_runs(
+            session,
+            plan.steps(),
+            &earlier,
+        ))
+        .await;
         Ok(Self {
             earlier,
             objection,
@@ -82,49 +91,49 @@ impl<'a> Applying<'a> {
             applied,
             verified: BTreeSet::new(),
             halted: None,
-            watcher: Watcher::default(),
+            watcher: BatchProgressReporter::default(),
         })
     }
 
     /// Reports the progress within each batch, at the price of more round trips.
     #[must_use]
-    pub fn watched_by(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
-        let watcher = Watcher::new(report);
+    pub fn with_progress_callback(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
+        let watcher = BatchProgressReporter::new(report);
         Self { watcher, ..self }
     }
 
-    /// Ends the run. The next batch reports all remaining steps as not attempted.
+    /// Stops the run of the resume plan. The next batch reports all remaining steps as not attempted.
     pub fn halt(&mut self, why: &'static str) {
         self.halted.get_or_insert(why);
     }
 
-    /// Returns why running this plan again cannot make progress, and what will.
-    pub fn objection(&self) -> Option<&str> {
+    /// Returns why running this resume plan again cannot make progress, and what to do instead.
+    pub fn blocking_reason(&self) -> Option<&str> {
         self.objection.as_deref()
     }
 
-    /// Carries out the next steps and returns their results, or `None` if none were left.
-    pub async fn next_batch(&mut self) -> Option<Vec<StepReport>> {
+    /// Carries out the next batch of resume steps and returns their results, or `None` if none were left.
+    pub async fn next_batch(&mut self) -> Option<Vec<PlanStepReport>> {
         let first = self.rest.first()?;
         if self.session.is_interrupted() {
-            self.halt(INTERRUPTED);
+            self.halt(INTERRUPTED_MESSAGE);
         }
         let size = match self.halted {
             Some(_) => self.rest.len(),
             // A command can take long, and the look-ups of a batch would grow old meanwhile.
-            None if promised_command(&first.promises).is_some() => 1,
-            None if self.will_request_approval(first).await => APPROVAL_REQUEST_BATCH,
-            None if self.rest.len() == self.plan.steps().len() => FIRST_BATCH,
-            None => BATCH,
+            None if planned_external_command(&first.promises).is_some() => 1,
+            None if self.will_request_approval(first).await => APPROVAL_REQUEST_BATCH_SIZE,
+            None if self.rest.len() == self.plan.steps().len() => FIRST_BATCH_SIZE,
+            None => BATCH_SIZE,
         };
         let (steps, rest) = self.rest.split_at(size.min(self.rest.len()));
         self.rest = rest;
-        let mut slots: Vec<Slot<'a>> = steps
+        let mut slots: Vec<PlanStepWithResult<'a>> = steps
             .iter()
-            .map(|step| Slot { step, result: None })
+            .map(|step| PlanStepWithResult { step, result: None })
             .collect();
         if self.halted.is_none() {
-            Box::pin(self.run(&mut slots)).await;
+            Box::pin(self.run_batch(&mut slots)).await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
         let new = slots
@@ -132,64 +141,74 @@ impl<'a> Applying<'a> {
             .filter(|slot| !self.applied.contains(&slot.step.hash));
         if new
             .flat_map(|slot| &slot.result)
-            .any(|result| result.status.stops_the_run())
+            .any(|result| result.status.stops_plan_execution())
         {
-            self.halt(STOPPED);
+            self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
         }
-        let why = self.objection.as_deref().or(self.halted).unwrap_or(STOPPED);
-        let report = |Slot { step, result }: Slot<'_>| StepReport {
+        let why = self
+            .objection
+            .as_deref()
+            .or(self.halted)
+            .unwrap_or(UNEXPECTED_RESULT_STOP_MESSAGE);
+        let report = |PlanStepWithResult { step, result }: PlanStepWithResult<'_>| PlanStepReport {
             id: step.id.clone(),
             step: step.step.clone(),
-            result: result.unwrap_or_else(|| StepResult::new(Status::NotAttempted, why)),
+            result: result
+                .unwrap_or_else(|| PlanStepResult::new(PlanStepStatus::NotAttempted, why)),
         };
         Some(slots.into_iter().map(report).collect())
     }
 
-    /// Reads the records of steps again, such as those that waited for the service.
-    pub async fn read_back(&self, steps: &[&SavedStep]) -> Vec<StepReport> {
+    /// Reads the payments of these resume steps again, such as those that waited for the service, and returns their
+    /// current results.
+    pub async fn reread_step_results(&self, steps: &[&SavedPlanStep]) -> Vec<PlanStepReport> {
         let ids: Vec<RecordId> = steps.iter().map(|step| step.id.clone()).collect();
-        let read = self.session.read_many(&ids).await;
-        let report = |(step, after): (&&SavedStep, _)| StepReport {
+        let read = self.session.read_records(&ids).await;
+        let report = |(step, after): (&&SavedPlanStep, _)| PlanStepReport {
             id: step.id.clone(),
             step: step.step.clone(),
-            result: completion(step, after),
+            result: resume_result_after_change(step, after),
         };
         steps.iter().zip(read).map(report).collect()
     }
 
-    /// Whether the steps from this one on are expected to request approval and change nothing.
-    async fn will_request_approval(&self, next: &SavedStep) -> bool {
-        if self.rest.len() <= BATCH || !self.plan.only_requests_approval(&[]) {
+    /// Whether the resume steps from this one on are expected to request approval and change nothing.
+    async fn will_request_approval(&self, next: &SavedPlanStep) -> bool {
+        if self.rest.len() <= BATCH_SIZE || !self.plan.only_requests_approval(&[]) {
             return false;
         }
-        let read = self.session.read(&next.id).await;
+        let read = self.session.read_record(&next.id).await;
         read.is_ok_and(|facts| self.plan.only_requests_approval(&[facts]))
     }
 
-    fn basis(&self) -> Basis {
-        fresh_basis(self.plan.steps().len())
+    fn required_look_up_freshness(&self) -> EvidenceFreshness {
+        look_up_freshness_for_plan_size(self.plan.steps().len())
     }
 
-    fn start_kind(&self) -> Start {
+    fn first_or_continued_run(&self) -> FirstOrContinuedRun {
         if self.applied.is_empty() {
-            Start::First
+            FirstOrContinuedRun::First
         } else {
-            Start::Continued
+            FirstOrContinuedRun::Continued
         }
     }
 
-    async fn run(&mut self, slots: &mut [Slot<'a>]) {
-        let (due, records) = self.precheck(slots).await;
-        let basis = match self.basis() {
-            Basis::FreshInBulk if self.plan.only_requests_approval(&records) => Basis::Saved,
-            basis @ (Basis::Saved | Basis::Fresh | Basis::FreshInBulk) => basis,
+    async fn run_batch(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
+        let (due, records) = self.precheck_steps(slots).await;
+        let basis = match self.required_look_up_freshness() {
+            EvidenceFreshness::FreshInBulk if self.plan.only_requests_approval(&records) => {
+                EvidenceFreshness::Saved
+            }
+            basis @ (EvidenceFreshness::Saved
+            | EvidenceFreshness::Fresh
+            | EvidenceFreshness::FreshInBulk) => basis,
         };
         let answers = self
             .session
-            .look_up_many(records, EvidenceStorage::Database, basis)
+            .look_up_at_providers(records, EvidenceStorage::Database, basis)
             .await;
-        if answers.len() >= FIRST_BATCH && answers.iter().all(is_unanswered) {
-            self.halt(PROVIDER_IS_DOWN);
+        if answers.len() >= FIRST_BATCH_SIZE && answers.iter().all(is_provider_unreachable) {
+            self.halt(PROVIDER_DOWN_MESSAGE);
         }
         let mut changes = Vec::new();
         let mut asking = Vec::new();
@@ -199,58 +218,65 @@ impl<'a> Applying<'a> {
                 Ok(self.plan.next(
                     slot.step,
                     &facts,
-                    self.start_kind(),
+                    self.first_or_continued_run(),
                     &self.session.context,
                     clock::now(),
                 )?)
             });
             match next {
-                Ok(Next::Act(armed)) => changes.push((slot, *armed)),
-                Ok(Next::RequestApproval(request)) => {
+                Ok(PlanStepNextAction::Act(armed)) => changes.push((slot, *armed)),
+                Ok(PlanStepNextAction::RequestApproval(request)) => {
                     asking.push(slot);
                     requests.push(*request);
                 }
-                Ok(Next::AwaitApproval(request)) => {
-                    slot.result = Some(StepResult::awaiting(&request));
+                Ok(PlanStepNextAction::AwaitApproval(request)) => {
+                    slot.result = Some(PlanStepResult::for_pending_approval(&request));
                 }
                 Err(why) => slot.result = Some(why.into()),
             }
         }
-        let outcomes = self.watcher.consent(self.session, requests).await;
-        self.verify(asking, outcomes, stored_request).await;
-        self.change(changes).await;
+        let outcomes = self
+            .watcher
+            .send_approval_actions(self.session, requests)
+            .await;
+        self.verify_outcomes(asking, outcomes, approval_request_result)
+            .await;
+        self.apply_changes(changes).await;
     }
 
-    /// Reads the records, and gives a result to the steps that need no look-up. Returns the others.
-    async fn precheck<'s>(
+    /// Reads the payments, and gives a result to the resume steps that need no provider look-up. Returns the other
+    /// steps.
+    async fn precheck_steps<'s>(
         &self,
-        slots: &'s mut [Slot<'a>],
-    ) -> (Vec<&'s mut Slot<'a>>, Vec<RecordFacts>) {
+        slots: &'s mut [PlanStepWithResult<'a>],
+    ) -> (Vec<&'s mut PlanStepWithResult<'a>>, Vec<RecordWithHistory>) {
         let mut ids = Vec::new();
-        for Slot { step, .. } in &*slots {
+        for PlanStepWithResult { step, .. } in &*slots {
             if let Some(order) = &step.named_order {
-                self.session.store.name_order(&step.id, order.clone());
+                self.session
+                    .store
+                    .remember_order_id(&step.id, order.clone());
             }
             ids.push(step.id.clone());
         }
         let mut due = Vec::new();
         let mut records = Vec::new();
-        for (slot, read) in slots.iter_mut().zip(self.session.read_many(&ids).await) {
+        for (slot, read) in slots.iter_mut().zip(self.session.read_records(&ids).await) {
             if self.applied.contains(&slot.step.hash) {
-                slot.result = Some(self.earlier_result(slot.step, read));
+                slot.result = Some(self.result_of_already_applied_step(slot.step, read));
                 continue;
             }
             if self.objection.is_some() {
                 continue;
             }
             let checked = read.and_then(|facts| {
-                let waiting = self.plan.precheck(
+                let waiting = self.plan.precheck_step(
                     slot.step,
                     &facts,
-                    self.start_kind(),
+                    self.first_or_continued_run(),
                     &self.session.context,
                 )?;
-                Ok((waiting.map(StepResult::awaiting), facts))
+                Ok((waiting.map(PlanStepResult::for_pending_approval), facts))
             });
             match checked {
                 Ok((None, facts)) => {
@@ -264,27 +290,36 @@ impl<'a> Applying<'a> {
         (due, records)
     }
 
-    /// Returns the result of a step that an earlier run carried out.
-    fn earlier_result(&self, step: &SavedStep, now: Result<RecordFacts, Stopped>) -> StepResult {
+    /// Returns the result of a resume step that an earlier run carried out.
+    fn result_of_already_applied_step(
+        &self,
+        step: &SavedPlanStep,
+        now: Result<RecordWithHistory, RecordError>,
+    ) -> PlanStepResult {
         let logged = self.earlier.iter().find(|one| one.plan_hash == step.hash);
-        let result = match (logged, completion_of(step, now)) {
-            (Some(logged), _) => StepResult::new(Status::Contradicted, &logged.detail),
-            (None, Completion::Contradicted(rows)) => StepResult::new(
-                Status::Skipped,
+        let result = match (logged, verify_resume_step(step, now)) {
+            (Some(logged), _) => PlanStepResult::new(PlanStepStatus::Contradicted, &logged.detail),
+            (None, PlanStepVerification::Contradicted(rows)) => PlanStepResult::new(
+                PlanStepStatus::Skipped,
                 format!("The rows have changed since then: {rows}."),
             ),
             (None, completion) => completion.into(),
         };
-        result.repeated()
+        result.mark_already_done()
     }
 
-    /// Logs a result that contradicts its step, so that later runs know of it.
-    async fn remember(&self, step: &SavedStep, result: &mut StepResult, rule: Option<&str>) {
-        if result.status == Status::Contradicted
+    /// Writes a result that contradicts its planned resume step to the audit log, so that later runs know of it.
+    async fn log_unexpected_step_result(
+        &self,
+        step: &SavedPlanStep,
+        result: &mut PlanStepResult,
+        rule: Option<&str>,
+    ) {
+        if result.status == PlanStepStatus::Contradicted
             && let Err(why) = self
                 .session
                 .store
-                .log_contradiction(step, &result.detail, rule)
+                .log_contradicted_change(step, &result.detail, rule)
                 .await
         {
             result.detail = format!(
@@ -294,135 +329,148 @@ impl<'a> Applying<'a> {
         }
     }
 
-    async fn change(&mut self, changes: Vec<(&mut Slot<'a>, Armed)>) {
+    async fn apply_changes(&mut self, changes: Vec<(&mut PlanStepWithResult<'a>, Armed)>) {
         let mut slots = Vec::new();
         let mut together = Vec::new();
         for (slot, armed) in changes {
-            let is_plain = promised_command(&slot.step.promises).is_none();
+            let is_plain = planned_external_command(&slot.step.promises).is_none();
             match self.halted {
                 Some(_) => break,
                 None if is_plain && self.verified.contains(slot.step.step.as_str()) => {
                     slots.push(slot);
                     together.push(armed);
                 }
-                None => Box::pin(self.change_canary(slot, armed)).await,
+                None => Box::pin(self.apply_canary_change(slot, armed)).await,
             }
         }
         if self.halted.is_some() {
             return;
         }
-        let check = if self.plan.steps().len() <= SMALL_PLAN {
-            FinalCheck::Separate(Basis::Fresh)
+        let check = if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
+            FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
         } else {
-            FinalCheck::StoredLookUp
+            FinalProviderCheck::StoredLookUp
         };
         let mut changed = 0;
         while !slots.is_empty() {
-            let count = self.watcher.next_count(slots.len());
+            let count = self.watcher.next_chunk_size(slots.len());
             let some = slots.drain(..count).collect();
-            self.execute(some, together.drain(..count).collect(), check)
+            self.execute_and_verify(some, together.drain(..count).collect(), check)
                 .await;
             changed += count;
-            self.watcher.report(changed);
+            self.watcher.report_sent_count(changed);
         }
     }
 
-    /// Makes one change alone, and checks that it violates no rule that the record satisfied before.
-    async fn change_canary(&mut self, slot: &mut Slot<'a>, armed: Armed) {
+    /// Changes one payment alone, and checks that this violates no consistency rule that the payment satisfied before.
+    async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
         let step = slot.step;
-        let has_command = promised_command(&step.promises).is_some();
+        let has_command = planned_external_command(&step.promises).is_some();
         // The team's command may write its rows in several steps, so the rules cannot judge it at once.
         let satisfied = if has_command || self.plan.steps().len() == 1 {
             None
         } else {
-            Some(SatisfiedRules::read(self.session, &step.id).await)
+            Some(SatisfiedRules::read_before_change(self.session, &step.id).await)
         };
-        let check = FinalCheck::Separate(self.basis());
-        self.execute(vec![&mut *slot], vec![armed], check).await;
+        let check = FinalProviderCheck::Separate(self.required_look_up_freshness());
+        self.execute_and_verify(vec![&mut *slot], vec![armed], check)
+            .await;
         let Some(result) = &mut slot.result else {
             return;
         };
         if has_command {
             self.wait_for_service(step, result).await;
         }
-        if let Some(satisfied) = satisfied.filter(|_| result.status == Status::Done) {
-            match satisfied.check_again(self.session, &step.id).await {
-                RuleCheck::Passed => {}
-                RuleCheck::Violated { rule, why } => {
-                    *result = StepResult::new(Status::Contradicted, why);
-                    self.remember(step, result, Some(&rule)).await;
+        if let Some(satisfied) = satisfied.filter(|_| result.status == PlanStepStatus::Done) {
+            match satisfied.recheck_after_change(self.session, &step.id).await {
+                CanaryRuleCheckResult::Passed => {}
+                CanaryRuleCheckResult::Violated { rule, why } => {
+                    *result = PlanStepResult::new(PlanStepStatus::Contradicted, why);
+                    self.log_unexpected_step_result(step, result, Some(&rule))
+                        .await;
                 }
                 // The next payment of this kind becomes the canary.
-                RuleCheck::Interrupted => return,
+                CanaryRuleCheckResult::Interrupted => return,
             }
         }
-        if result.status.stops_the_run() {
-            self.halt(STOPPED);
-        } else if result.status != Status::Skipped {
+        if result.status.stops_plan_execution() {
+            self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
+        } else if result.status != PlanStepStatus::Skipped {
             self.verified.insert(&step.step);
         }
     }
 
-    /// Gives the service a few seconds to finish a payment after its command has run.
-    async fn wait_for_service(&self, step: &SavedStep, result: &mut StepResult) {
-        for _ in 0..WAIT_AFTER_COMMAND {
-            if result.status != Status::WaitingForService || self.session.is_interrupted() {
+    /// Gives the payment service a few seconds to complete a payment after the resume's configured command has run.
+    async fn wait_for_service(&self, step: &SavedPlanStep, result: &mut PlanStepResult) {
+        for _ in 0..SECONDS_TO_WAIT_AFTER_COMMAND {
+            if result.status != PlanStepStatus::WaitingForService || self.session.is_interrupted() {
                 break;
             }
-            clock::pause(Duration::from_secs(1)).await;
-            *result = completion(step, self.session.read(&step.id).await);
-            self.remember(step, result, None).await;
+            clock::sleep_for(Duration::from_secs(1)).await;
+            *result = resume_result_after_change(step, self.session.read_record(&step.id).await);
+            self.log_unexpected_step_result(step, result, None).await;
         }
     }
 
-    /// Makes changes, and reads them back.
-    async fn execute(&self, slots: Vec<&mut Slot<'a>>, changes: Vec<Armed>, check: FinalCheck) {
-        let results = self.session.execute(changes, check).await;
+    /// Changes the payments, and reads them back to verify the results.
+    async fn execute_and_verify(
+        &self,
+        slots: Vec<&mut PlanStepWithResult<'a>>,
+        changes: Vec<Armed>,
+        check: FinalProviderCheck,
+    ) {
+        let results = self.session.execute_payment_changes(changes, check).await;
         let outcomes = results.into_iter().map(|(outcome, _)| outcome).collect();
-        Box::pin(self.verify(slots, outcomes, completion)).await;
+        Box::pin(self.verify_outcomes(slots, outcomes, resume_result_after_change)).await;
     }
 
-    /// Reads back the records of the calls that the database reported as done.
-    async fn verify(
+    /// Reads back the payments whose change the database reported as done, and verifies each against its resume step.
+    async fn verify_outcomes(
         &self,
-        slots: Vec<&mut Slot<'a>>,
+        slots: Vec<&mut PlanStepWithResult<'a>>,
         outcomes: Vec<Outcome>,
-        judge: fn(&SavedStep, Result<RecordFacts, Stopped>) -> StepResult,
+        judge: fn(&SavedPlanStep, Result<RecordWithHistory, RecordError>) -> PlanStepResult,
     ) {
         let mut done = Vec::new();
         let mut is_reachable = true;
         for (slot, mut outcome) in slots.into_iter().zip(outcomes) {
             if is_reachable {
-                outcome = self.settled(outcome).await;
+                outcome = self.resolve_unknown_outcome(outcome).await;
                 is_reachable = !matches!(outcome, Outcome::Unknown { .. });
             }
-            slot.result = StepResult::unless_done(outcome);
+            slot.result = PlanStepResult::from_unsuccessful_outcome(outcome);
             if slot.result.is_none() {
                 done.push(slot);
             }
         }
         let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
-        for (slot, after) in done.into_iter().zip(self.session.read_many(&ids).await) {
+        for (slot, after) in done.into_iter().zip(self.session.read_records(&ids).await) {
             let result = slot.result.insert(judge(slot.step, after));
-            self.remember(slot.step, result, None).await;
+            self.log_unexpected_step_result(slot.step, result, None)
+                .await;
         }
     }
 
-    /// Finds out what became of a call whose response was lost. The call is never repeated.
-    async fn settled(&self, outcome: Outcome) -> Outcome {
+    /// Finds out from the audit log what became of a database call whose response was lost. The call is never repeated.
+    async fn resolve_unknown_outcome(&self, outcome: Outcome) -> Outcome {
         if let Outcome::Unknown {
             intent: Some(intent),
             ..
         } = outcome
-            && let Some(logged) = self.outcome_in_log(intent).await
+            && let Some(logged) = self.outcome_from_audit_log(intent).await
         {
             return logged;
         }
         outcome
     }
 
-    async fn outcome_in_log(&self, intent: LogId) -> Option<Outcome> {
-        let entry = self.session.store.read_back(intent).await.ok()??;
+    async fn outcome_from_audit_log(&self, intent: LogId) -> Option<Outcome> {
+        let entry = self
+            .session
+            .store
+            .resolve_unknown_outcome(intent)
+            .await
+            .ok()??;
         Some(if entry.result.as_deref() == Some("done") {
             Outcome::Done {
                 log: Some(entry.id),
@@ -438,23 +486,32 @@ impl<'a> Applying<'a> {
     }
 }
 
-fn completion(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> StepResult {
-    completion_of(step, after).into()
+fn resume_result_after_change(
+    step: &SavedPlanStep,
+    after: Result<RecordWithHistory, RecordError>,
+) -> PlanStepResult {
+    verify_resume_step(step, after).into()
 }
 
-fn completion_of(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> Completion {
+fn verify_resume_step(
+    step: &SavedPlanStep,
+    after: Result<RecordWithHistory, RecordError>,
+) -> PlanStepVerification {
     match after {
-        Ok(after) => Completion::of(&step.promises, &after),
-        Err(Stopped::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => Completion::Contradicted(
+        Ok(after) => PlanStepVerification::from_planned_effects(&step.promises, &after),
+        Err(RecordError::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => PlanStepVerification::Contradicted(
             "the payment's row is gone, so the decision has ended. Your application has either recorded \
              the charge in a new row or refunded it. Look the order up with unstuck triage"
                 .to_owned(),
         ),
-        Err(why) => Completion::NotKnown(why.to_string()),
+        Err(why) => PlanStepVerification::NotKnown(why.to_string()),
     }
 }
 
-fn stored_request(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> StepResult {
+fn approval_request_result(
+    step: &SavedPlanStep,
+    after: Result<RecordWithHistory, RecordError>,
+) -> PlanStepResult {
     let after = match after {
         Ok(after) => after,
         Err(why) => return why.into(),
@@ -464,9 +521,9 @@ fn stored_request(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> Step
         .iter()
         .filter(|request| request.plan_hash == step.hash);
     match own.max_by_key(|request| request.number) {
-        Some(request) => StepResult::awaiting(request),
-        None => StepResult::new(
-            Status::NotKnown,
+        Some(request) => PlanStepResult::for_pending_approval(request),
+        None => PlanStepResult::new(
+            PlanStepStatus::NotKnown,
             "The approval request was sent, but could not be found in the database afterwards.",
         ),
     }

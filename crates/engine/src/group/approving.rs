@@ -1,149 +1,161 @@
 //! Approves, refuses or withdraws the requests of a plan. Each approval rests on the approver's own look-up.
 
 use guard::approval::{ApprovalRequest, ApprovalState};
-use guard::plan_line::{PlanLine, ReadBack};
-use guard::record_facts::RecordFacts;
-use guard::saved_plan::{Ruling, Status, StepReport, StepResult, Verdict};
+use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::record_facts::RecordWithHistory;
+use guard::saved_plan::{
+    ApprovalReviewDecision, ApprovalVerdict, PlanStepReport, PlanStepResult, PlanStepStatus,
+};
 use payments::ids::RecordId;
 
-use super::watcher::Watcher;
-use super::{BATCH, fresh_basis};
+use super::watcher::BatchProgressReporter;
+use super::{BATCH_SIZE, look_up_freshness_for_plan_size};
 use crate::executor::EvidenceStorage;
-use crate::session::{Session, Stopped};
+use crate::session::{RecordError, Session};
 
-pub struct Approving<'a> {
+pub struct ApprovalJob<'a> {
     session: &'a Session,
-    ruling: &'a Ruling,
+    ruling: &'a ApprovalReviewDecision,
     rest: &'a [ApprovalRequest],
-    watcher: Watcher<'a>,
+    watcher: BatchProgressReporter<'a>,
 }
 
-/// A request of the current batch and its result so far.
-type Slot<'a> = (&'a ApprovalRequest, StepResult);
+/// An approval request of the current batch and its result so far.
+type RequestWithResult<'a> = (&'a ApprovalRequest, PlanStepResult);
 
-impl<'a> Approving<'a> {
-    pub fn new(session: &'a Session, ruling: &'a Ruling) -> Self {
+impl<'a> ApprovalJob<'a> {
+    pub fn new(session: &'a Session, ruling: &'a ApprovalReviewDecision) -> Self {
         Self {
             session,
             ruling,
             rest: ruling.requests(),
-            watcher: Watcher::default(),
+            watcher: BatchProgressReporter::default(),
         }
     }
 
     /// Reports the progress within each batch, at the price of more round trips.
     #[must_use]
-    pub fn watched_by(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
-        let watcher = Watcher::new(report);
+    pub fn with_progress_callback(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
+        let watcher = BatchProgressReporter::new(report);
         Self { watcher, ..self }
     }
 
-    /// Returns the result of a request as it stands, without any new decision.
-    pub fn standing(request: &ApprovalRequest) -> StepResult {
+    /// Returns the result of an approval request in its current state, without deciding it.
+    pub fn current_request_result(request: &ApprovalRequest) -> PlanStepResult {
         let text = request.outcome_text();
         let result = match request.state {
-            ApprovalState::Waiting => StepResult::new(Status::AwaitingApproval, text),
+            ApprovalState::Waiting => PlanStepResult::new(PlanStepStatus::AwaitingApproval, text),
             ApprovalState::Approved | ApprovalState::Used => {
-                StepResult::new(Status::Approved, text).repeated()
+                PlanStepResult::new(PlanStepStatus::Approved, text).mark_already_done()
             }
             ApprovalState::Refused
             | ApprovalState::Withdrawn
             | ApprovalState::Expired
-            | ApprovalState::Lapsed => StepResult::new(Status::Skipped, text),
+            | ApprovalState::Lapsed => PlanStepResult::new(PlanStepStatus::Skipped, text),
         };
-        result.of_request(request.number)
+        result.with_request_id(request.number)
     }
 
-    /// Decides the next requests and returns their results, or `None` if none were left.
-    pub async fn next_batch(&mut self) -> Option<Vec<StepReport>> {
-        let requests = self.rest.chunks(BATCH).next()?;
+    /// Decides the next batch of approval requests and returns their results, or `None` if none were left.
+    pub async fn next_batch(&mut self) -> Option<Vec<PlanStepReport>> {
+        let requests = self.rest.chunks(BATCH_SIZE).next()?;
         self.rest = self.rest.get(requests.len()..)?;
-        let mut slots: Vec<Slot<'a>> = requests
+        let mut slots: Vec<RequestWithResult<'a>> = requests
             .iter()
-            .map(|one| (one, Self::standing(one)))
+            .map(|one| (one, Self::current_request_result(one)))
             .collect();
         let mut waiting = Vec::new();
         for slot in &mut slots {
-            match self.ruling.may_decide(slot.0, &self.session.context) {
+            match self
+                .ruling
+                .precheck_approval_request(slot.0, &self.session.context)
+            {
                 _ if slot.0.state != ApprovalState::Waiting => {}
                 Ok(()) => waiting.push(slot),
-                Err(refused) => slot.1 = Stopped::from(refused).into(),
+                Err(refused) => slot.1 = RecordError::from(refused).into(),
             }
         }
-        Box::pin(self.decide(waiting)).await;
-        let report = |(request, result): Slot<'_>| StepReport {
+        Box::pin(self.decide_requests(waiting)).await;
+        let report = |(request, result): RequestWithResult<'_>| PlanStepReport {
             id: request.id.clone(),
             step: request.action.clone(),
-            result: result.of_request(request.number),
+            result: result.with_request_id(request.number),
         };
         Some(slots.into_iter().map(report).collect())
     }
 
-    async fn decide(&self, slots: Vec<&mut Slot<'a>>) {
+    async fn decide_requests(&self, slots: Vec<&mut RequestWithResult<'a>>) {
         let session = self.session;
         for (request, _) in slots.iter().map(|slot| &**slot) {
             // The requester may have named the order. It is shown with the request, so the approval covers it too.
             if let Some(order) = &request.order {
-                session.store.name_order(&request.id, order.clone());
+                session.store.remember_order_id(&request.id, order.clone());
             }
         }
-        let read = self.read(&slots).await;
-        let (mut slots, mut records) = passed(slots, read);
-        if self.ruling.verdict() == Verdict::Approve {
-            let basis = fresh_basis(self.ruling.requests().len());
+        let read = self.read_payments_of_requests(&slots).await;
+        let (mut slots, mut records) = keep_successful_requests(slots, read);
+        if self.ruling.verdict() == ApprovalVerdict::Approve {
+            let basis = look_up_freshness_for_plan_size(self.ruling.requests().len());
             let answers = session
-                .look_up_many(records, EvidenceStorage::Database, basis)
+                .look_up_at_providers(records, EvidenceStorage::Database, basis)
                 .await;
             let answers = answers
                 .into_iter()
                 .map(|answer| answer.map(|(facts, _)| facts));
-            (slots, records) = passed(slots, answers.collect());
+            (slots, records) = keep_successful_requests(slots, answers.collect());
         }
         let mut actions = Vec::new();
         for (slot, facts) in slots.iter().zip(&records) {
             actions.push(
                 self.ruling
-                    .action(slot.0, facts, &session.context)
-                    .map_err(Stopped::from),
+                    .action_for_request(slot.0, facts, &session.context)
+                    .map_err(RecordError::from),
             );
         }
-        let (slots, actions) = passed(slots, actions);
-        let outcomes = self.watcher.consent(session, actions).await;
+        let (slots, actions) = keep_successful_requests(slots, actions);
+        let outcomes = self.watcher.send_approval_actions(session, actions).await;
         let outcomes = outcomes
             .into_iter()
-            .map(|outcome| StepResult::unless_done(outcome).map_or(Ok(()), Err));
-        let (slots, _) = passed(slots, outcomes.collect());
-        let read = self.read(&slots).await;
-        let (slots, records) = passed(slots, read);
+            .map(|outcome| PlanStepResult::from_unsuccessful_outcome(outcome).map_or(Ok(()), Err));
+        let (slots, _) = keep_successful_requests(slots, outcomes.collect());
+        let read = self.read_payments_of_requests(&slots).await;
+        let (slots, records) = keep_successful_requests(slots, read);
         let (state, status) = match self.ruling.verdict() {
-            Verdict::Approve => (ApprovalState::Approved, Status::Approved),
-            Verdict::Refuse => (ApprovalState::Refused, Status::Refused),
-            Verdict::Withdraw => (ApprovalState::Withdrawn, Status::Withdrawn),
+            ApprovalVerdict::Approve => (ApprovalState::Approved, PlanStepStatus::Approved),
+            ApprovalVerdict::Refuse => (ApprovalState::Refused, PlanStepStatus::Refused),
+            ApprovalVerdict::Withdraw => (ApprovalState::Withdrawn, PlanStepStatus::Withdrawn),
         };
         for ((request, result), after) in slots.into_iter().zip(records) {
             let answered = PlanLine::Answered {
                 request: request.number,
                 state,
             };
-            *result = match answered.read_back(&after) {
-                ReadBack::Yes(detail) => StepResult::new(status, detail),
-                ReadBack::No(detail) => StepResult::new(Status::Contradicted, detail),
-                ReadBack::NotKnown(detail) => StepResult::new(Status::NotKnown, detail),
+            *result = match answered.verify_effect(&after) {
+                EffectCheckResult::Yes(detail) => PlanStepResult::new(status, detail),
+                EffectCheckResult::No(detail) => {
+                    PlanStepResult::new(PlanStepStatus::Contradicted, detail)
+                }
+                EffectCheckResult::NotKnown(detail) => {
+                    PlanStepResult::new(PlanStepStatus::NotKnown, detail)
+                }
             };
         }
     }
 
-    async fn read(&self, slots: &[&mut Slot<'a>]) -> Vec<Result<RecordFacts, Stopped>> {
+    async fn read_payments_of_requests(
+        &self,
+        slots: &[&mut RequestWithResult<'a>],
+    ) -> Vec<Result<RecordWithHistory, RecordError>> {
         let ids: Vec<RecordId> = slots.iter().map(|slot| slot.0.id.clone()).collect();
-        self.session.read_many(&ids).await
+        self.session.read_records(&ids).await
     }
 }
 
-/// Gives each request that failed its result, and returns the others with their values.
-fn passed<'s, 'a, T, E: Into<StepResult>>(
-    slots: Vec<&'s mut Slot<'a>>,
+/// Stores each error as the result of its approval request, and returns the other requests with their values.
+fn keep_successful_requests<'s, 'a, T, E: Into<PlanStepResult>>(
+    slots: Vec<&'s mut RequestWithResult<'a>>,
     results: Vec<Result<T, E>>,
-) -> (Vec<&'s mut Slot<'a>>, Vec<T>) {
+) -> (Vec<&'s mut RequestWithResult<'a>>, Vec<T>) {
     let mut kept = Vec::new();
     let mut values = Vec::new();
     for (slot, result) in slots.into_iter().zip(results) {

@@ -5,45 +5,56 @@
 
 use std::collections::BTreeSet;
 
-use guard::saved_plan::SavedStep;
+use guard::saved_plan::SavedPlanStep;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::rule::{Breach, Rule};
-use store::contradictions::Contradiction;
+use payments::rule::{Rule, RuleViolation};
+use store::contradictions::ContradictedChange;
 
-use crate::session::{Session, Stopped};
+use crate::session::{RecordError, Session};
 
-/// The ids of the rules that the canary satisfied before it was changed, or `None` if the database
-/// could not be reached.
+/// The ids of the consistency rules that the first payment of a run satisfied before it was changed, or `None` if the
+/// database could not be reached.
 pub(super) struct SatisfiedRules(Option<BTreeSet<String>>);
 
-/// The result of comparing the rules before and after a canary.
-pub(super) enum RuleCheck {
+/// The result of comparing the consistency rules before and after the first change of a resume run.
+pub(super) enum CanaryRuleCheckResult {
     Passed,
     /// The first rule that is no longer satisfied, and a description of its violation.
     Violated {
         rule: String,
         why: String,
     },
-    /// The connection was lost during one of the two checks, so this canary proves nothing.
+    /// The connection was lost during one of the two rule checks, so this trial change proves nothing.
     Interrupted,
 }
 
-type RuleResults = Vec<(Rule, Vec<Breach>)>;
+type RuleResults = Vec<(Rule, Vec<RuleViolation>)>;
 
 impl SatisfiedRules {
-    pub async fn read(session: &Session, id: &RecordId) -> Self {
-        Self(check(session, id).await.map(|results| {
-            let satisfied = results
-                .into_iter()
-                .filter(|(_, violations)| violations.is_empty());
-            satisfied.map(|(rule, _)| rule.id).collect()
-        }))
+    pub async fn read_before_change(session: &Session, id: &RecordId) -> Self {
+        Self(
+            check_payment_consistency_rules(session, id)
+                .await
+                .map(|results| {
+                    let satisfied = results
+                        .into_iter()
+                        .filter(|(_, violations)| violations.is_empty());
+                    satisfied.map(|(rule, _)| rule.id).collect()
+                }),
+        )
     }
 
-    pub async fn check_again(self, session: &Session, id: &RecordId) -> RuleCheck {
-        let Some((satisfied, results)) = self.0.zip(check(session, id).await) else {
-            return RuleCheck::Interrupted;
+    pub async fn recheck_after_change(
+        self,
+        session: &Session,
+        id: &RecordId,
+    ) -> CanaryRuleCheckResult {
+        let Some((satisfied, results)) = self
+            .0
+            .zip(check_payment_consistency_rules(session, id).await)
+        else {
+            return CanaryRuleCheckResult::Interrupted;
         };
         let violation = results.into_iter().find_map(|(rule, violations)| {
             let violation = violations.first().filter(|_| satisfied.contains(&rule.id))?;
@@ -54,9 +65,9 @@ impl SatisfiedRules {
                 rule.sentence.trim_end_matches('.'),
                 violation.detail.trim_end_matches('.')
             );
-            Some(RuleCheck::Violated { rule: rule.id, why })
+            Some(CanaryRuleCheckResult::Violated { rule: rule.id, why })
         });
-        violation.unwrap_or(RuleCheck::Passed)
+        violation.unwrap_or(CanaryRuleCheckResult::Passed)
     }
 }
 
@@ -64,10 +75,10 @@ impl SatisfiedRules {
 ///
 /// A plan whose own step was contradicted never continues. Any other plan waits while the same
 /// `[finish]` would make the same kind of change, and the earlier payment still violates its rule.
-pub(super) async fn earlier_objection(
+pub(super) async fn blocking_reason_from_earlier_runs(
     session: &Session,
-    steps: &[SavedStep],
-    earlier: &[Contradiction],
+    steps: &[SavedPlanStep],
+    earlier: &[ContradictedChange],
 ) -> Option<String> {
     for one in earlier {
         let id = RecordId {
@@ -79,11 +90,13 @@ pub(super) async fn earlier_objection(
                 "The result for {id} contradicted this plan, so the plan cannot be continued. Correct the cause, and make a new plan."
             ));
         }
-        let is_alike = |step: &SavedStep| step.step == one.step && step.mapping == one.mapping;
+        let is_alike = |step: &SavedPlanStep| step.step == one.step && step.mapping == one.mapping;
         let Some(rule) = one.rule.as_ref().filter(|_| steps.iter().any(is_alike)) else {
             continue;
         };
-        let results = check(session, &id).await.unwrap_or_default();
+        let results = check_payment_consistency_rules(session, &id)
+            .await
+            .unwrap_or_default();
         if results
             .iter()
             .any(|(checked, violations)| checked.id == *rule && !violations.is_empty())
@@ -97,19 +110,22 @@ pub(super) async fn earlier_objection(
     None
 }
 
-/// Returns `None` if the database could not be reached. Rules that fail or time out have no result,
-/// because they would do the same for every other canary.
-async fn check(session: &Session, id: &RecordId) -> Option<RuleResults> {
-    match query_rules(session, id).await {
-        Err(Stopped::Store(StoreError::Unreachable { .. })) => None,
+/// Checks the consistency rules for one payment, and returns `None` if the database could not be reached. Rules that
+/// fail or time out have no result, because they would do the same for every other payment.
+async fn check_payment_consistency_rules(session: &Session, id: &RecordId) -> Option<RuleResults> {
+    match query_rule_violations(session, id).await {
+        Err(RecordError::Store(StoreError::Unreachable { .. })) => None,
         results => Some(results.unwrap_or_default()),
     }
 }
 
-async fn query_rules(session: &Session, id: &RecordId) -> Result<RuleResults, Stopped> {
-    let facts = session.read(id).await?;
+async fn query_rule_violations(
+    session: &Session,
+    id: &RecordId,
+) -> Result<RuleResults, RecordError> {
+    let facts = session.read_record(id).await?;
     let record = &facts.detail.record;
     // A rule finds rows by the time of their last change, or of their creation where none is stored.
     let times = [record.created_at, record.changed_at, facts.at];
-    Ok(session.store.check_rules_for(record, &times).await?)
+    Ok(session.store.check_rules_for_record(record, &times).await?)
 }

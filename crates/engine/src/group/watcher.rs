@@ -5,41 +5,45 @@ use guard::log::Outcome;
 
 use crate::session::Session;
 
-/// The number of payments that share their round trips while somebody watches the progress.
-const WATCHED_AT_ONCE: usize = 10;
+/// The number of payments that are sent to the database together while somebody watches the progress.
+const PROGRESS_CHUNK_SIZE: usize = 10;
 
 /// Reports the progress within a batch, if somebody watches it.
 #[derive(Default)]
-pub(super) struct Watcher<'a>(Option<Box<dyn Fn(usize) + Send + Sync + 'a>>);
+pub(super) struct BatchProgressReporter<'a>(Option<Box<dyn Fn(usize) + Send + Sync + 'a>>);
 
-impl<'a> Watcher<'a> {
+impl<'a> BatchProgressReporter<'a> {
     pub fn new(report: impl Fn(usize) + Send + Sync + 'a) -> Self {
         Self(Some(Box::new(report)))
     }
 
     /// Returns how many of the payments that are left are sent together.
-    pub fn next_count(&self, left: usize) -> usize {
-        self.0.as_ref().map_or(left, |_| WATCHED_AT_ONCE.min(left))
+    pub fn next_chunk_size(&self, left: usize) -> usize {
+        self.0
+            .as_ref()
+            .map_or(left, |_| PROGRESS_CHUNK_SIZE.min(left))
     }
 
     /// Reports the number of payments of the current batch that have been sent.
-    pub fn report(&self, sent: usize) {
+    pub fn report_sent_count(&self, sent: usize) {
         if let Some(report) = &self.0 {
             report(sent);
         }
     }
 
     /// Stores, decides or withdraws requests for approval.
-    pub async fn consent(
+    pub async fn send_approval_actions(
         &self,
         session: &Session,
         mut actions: Vec<ApprovalAction>,
     ) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
         while !actions.is_empty() {
-            let some = actions.drain(..self.next_count(actions.len())).collect();
-            outcomes.extend(session.store.consent_to_many(some).await);
-            self.report(outcomes.len());
+            let some = actions
+                .drain(..self.next_chunk_size(actions.len()))
+                .collect();
+            outcomes.extend(session.store.submit_approval_actions(some).await);
+            self.report_sent_count(outcomes.len());
         }
         outcomes
     }

@@ -1,31 +1,38 @@
 //! Performs the IO of the steps that ask a provider about single rows, because it has no list by time.
 
-use super::steps::Worker;
+use super::steps::ReconciliationWorker;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::Operator;
-use payments::live::{ChargeId, PaymentRow, Problem, Round, RowResponse, RowSelection, RowToAsk};
-use payments::query::{DEFAULT_SEND_WINDOW, Query, Window};
-use provider::{AttemptPeriod, Reply};
+use payments::live::{
+    ChargeId, PaymentRow, PaymentRowSelection, PaymentRowToLookUp, ReconciliationFailure,
+    ReconciliationRound, RowLookupResponse,
+};
+use payments::query::{DEFAULT_CHARGE_REQUEST_WINDOW, Query, Window};
+use provider::{AttemptPeriodListing, LookUpReply};
 
-/// The number of paid rows that are also looked up without their stored id, until one is found.
-const REFERENCE_SAMPLES: usize = 2;
+/// The number of paid rows that are also looked up at the provider without their stored charge id, until one is found
+/// that way.
+const REFERENCE_LOOK_UP_SAMPLE_COUNT: usize = 2;
 
-impl Worker<'_> {
+impl ReconciliationWorker<'_> {
     pub(super) async fn read_unpaid_rows(
         &mut self,
-        selections: [RowSelection; 2],
-        round: &mut Round<'_>,
+        selections: [PaymentRowSelection; 2],
+        round: &mut ReconciliationRound<'_>,
     ) {
-        round.take_unpaid_rows(&self.select_rows(&selections).await);
+        round.queue_due_unpaid_row_lookups(&self.select_payments_to_look_up(&selections).await);
     }
 
-    async fn select_rows(&mut self, selections: &[RowSelection]) -> Vec<Option<Vec<PaymentRow>>> {
-        let reading = self.databases.ask(|store| {
+    async fn select_payments_to_look_up(
+        &mut self,
+        selections: &[PaymentRowSelection],
+    ) -> Vec<Option<Vec<PaymentRow>>> {
+        let reading = self.databases.query_each_database(|store| {
             let selections = selections.to_vec();
             async move {
                 let mut rows = Vec::new();
                 for selection in &selections {
-                    rows.extend(store.rows_to_ask(selection).await?);
+                    rows.extend(store.payments_to_look_up(selection).await?);
                 }
                 Ok(rows)
             }
@@ -33,57 +40,63 @@ impl Worker<'_> {
         reading.await
     }
 
-    pub(super) async fn ask_paid_rows(
+    pub(super) async fn look_up_paid_rows(
         &mut self,
         band: usize,
-        selection: RowSelection,
-        round: &mut Round<'_>,
-    ) -> Result<(), Problem> {
-        let databases = self.select_rows(&[selection]).await;
+        selection: PaymentRowSelection,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
+        let databases = self.select_payments_to_look_up(&[selection]).await;
         let Some(databases) = databases.into_iter().collect::<Option<Vec<_>>>() else {
             return Ok(());
         };
         let mut rows = Vec::new();
         for (database, of_database) in databases.iter().enumerate() {
-            rows.extend(round.own_rows(database, of_database));
+            rows.extend(round.rows_of_this_provider(database, of_database));
         }
-        for sample in rows.iter().take(REFERENCE_SAMPLES) {
-            if round.finds_by_reference() {
+        for sample in rows.iter().take(REFERENCE_LOOK_UP_SAMPLE_COUNT) {
+            if round.is_reference_lookup_confirmed() {
                 break;
             }
             let mut without_id = sample.clone();
             without_id.row.provider_ref = None;
-            for (_, response) in self.look_up(vec![without_id], round).await {
-                round.calibrate_reference(&sample.row, &response);
+            for (_, response) in self.look_up_rows_at_provider(vec![without_id], round).await {
+                round.verify_lookup_by_reference(&sample.row, &response);
             }
         }
-        self.ask_rows(rows, round).await?;
-        round.advance_paid_rows(band, &databases);
+        self.look_up_and_match_rows(rows, round).await?;
+        round.advance_paid_row_scan(band, &databases);
         Ok(())
     }
 
-    pub(super) async fn ask_rows(
+    pub(super) async fn look_up_and_match_rows(
         &mut self,
-        rows: Vec<RowToAsk>,
-        round: &mut Round<'_>,
-    ) -> Result<(), Problem> {
-        let responses = self.look_up(rows, round).await;
+        rows: Vec<PaymentRowToLookUp>,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
+        let responses = self.look_up_rows_at_provider(rows, round).await;
         let mut charges = Vec::new();
         for (_, response) in &responses {
             charges.extend_from_slice(response.charges());
         }
-        let matches = self.databases.matches(self.provider, &charges).await;
-        round.take_responses(&responses, &matches)
+        let matches = self
+            .databases
+            .rows_matching_charges(self.provider, &charges)
+            .await;
+        round.process_row_lookup_responses(&responses, &matches)
     }
 
     /// Reads a charge at a provider that can be asked only by our reference.
-    pub(super) async fn read_through_rows(
+    pub(super) async fn read_charge_by_our_reference(
         &mut self,
         asked: ChargeId,
-        round: &mut Round<'_>,
-    ) -> Result<(), Problem> {
-        let charges = [round.known_charge(&asked)];
-        let databases = self.databases.matches(self.provider, &charges).await;
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
+        let charges = [round.tracked_or_placeholder_charge(&asked)];
+        let databases = self
+            .databases
+            .rows_matching_charges(self.provider, &charges)
+            .await;
         let mut rows = Vec::new();
         for (database, matches) in databases.into_iter().enumerate() {
             let best = matches
@@ -91,22 +104,22 @@ impl Worker<'_> {
                 .rows
                 .into_iter()
                 .max_by_key(|hit| hit.tie);
-            rows.extend(best.map(|hit| RowToAsk {
+            rows.extend(best.map(|hit| PaymentRowToLookUp {
                 database,
                 row: hit.row,
             }));
         }
-        self.ask_rows(rows, round).await?;
-        round.finish_reading(asked);
+        self.look_up_and_match_rows(rows, round).await?;
+        round.mark_charge_as_fetched(asked);
         Ok(())
     }
 
-    async fn look_up(
+    async fn look_up_rows_at_provider(
         &self,
-        rows: Vec<RowToAsk>,
-        round: &mut Round<'_>,
-    ) -> Vec<(RowToAsk, RowResponse)> {
-        let links = self.provider.links();
+        rows: Vec<PaymentRowToLookUp>,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Vec<(PaymentRowToLookUp, RowLookupResponse)> {
+        let links = self.provider.merchant_id_field_mappings();
         let stores: Vec<_> = self.databases.stores().collect();
         let mut responses = Vec::new();
         for (database, store) in stores.into_iter().enumerate() {
@@ -115,47 +128,58 @@ impl Worker<'_> {
             if own.is_empty() {
                 continue;
             }
-            let queries: Vec<Query> = own.iter().map(|one| query_about(&one.row)).collect();
-            let sent = match store.as_sent(&queries, &links).await {
+            let queries: Vec<Query> = own
+                .iter()
+                .map(|one| provider_query_for_payment_row(&one.row))
+                .collect();
+            let sent = match store.translate_to_provider_ids(&queries, &links).await {
                 Ok(sent) => sent,
                 Err(error) => {
-                    let failed = |one| (one, RowResponse::Failed(error.to_string()));
+                    let failed = |one| (one, RowLookupResponse::Failed(error.to_string()));
                     responses.extend(own.into_iter().map(failed));
                     continue;
                 }
             };
-            let results = Box::pin(self.provider.lookup_many(&sent, AttemptPeriod::List)).await;
-            for (one, Reply { evidence, .. }) in own.into_iter().zip(results) {
-                round.count_requests(evidence.steps.len());
-                let response = self.response_of(&one.row, evidence);
+            let results =
+                Box::pin(self.provider.lookup_many(&sent, AttemptPeriodListing::List)).await;
+            for (one, LookUpReply { evidence, .. }) in own.into_iter().zip(results) {
+                round.add_to_request_count(evidence.steps.len());
+                let response = self.classify_row_look_up(&one.row, evidence);
                 responses.push((one, response));
             }
         }
         responses
     }
 
-    fn response_of(&self, row: &PaymentRow, evidence: Evidence) -> RowResponse {
-        let must_be_known = |id| self.provider.reads_by_id() && !self.provider.hides_unpaid(id);
-        let has_money = evidence.charges().iter().any(|one| one.class.moved_money());
+    fn classify_row_look_up(&self, row: &PaymentRow, evidence: Evidence) -> RowLookupResponse {
+        let must_be_known = |id| {
+            self.provider.can_fetch_charge_by_id() && !self.provider.hides_unattempted_payments(id)
+        };
+        let has_money = evidence
+            .charges()
+            .iter()
+            .any(|one| one.class.has_ever_moved_money());
         match evidence.outcome {
-            LookupOutcome::Unreachable { .. } if evidence.steps.is_empty() => RowResponse::NotAsked,
-            LookupOutcome::Unreachable { why, .. } => RowResponse::Failed(why),
+            LookupOutcome::Unreachable { .. } if evidence.steps.is_empty() => {
+                RowLookupResponse::NotAsked
+            }
+            LookupOutcome::Unreachable { why, .. } => RowLookupResponse::Failed(why),
             LookupOutcome::Found {
                 unanswered: Some(why),
                 ..
-            } if !has_money => RowResponse::Failed(why),
-            LookupOutcome::Found { observed, .. } => RowResponse::Charges(observed),
+            } if !has_money => RowLookupResponse::Failed(why),
+            LookupOutcome::Found { observed, .. } => RowLookupResponse::Charges(observed),
             LookupOutcome::NotFound { .. }
                 if row.provider_ref.as_ref().is_some_and(must_be_known) =>
             {
-                RowResponse::UnknownId
+                RowLookupResponse::UnknownId
             }
-            LookupOutcome::NotFound { .. } => RowResponse::Nothing,
+            LookupOutcome::NotFound { .. } => RowLookupResponse::Nothing,
         }
     }
 }
 
-fn query_about(row: &PaymentRow) -> Query {
+fn provider_query_for_payment_row(row: &PaymentRow) -> Query {
     Query {
         id: row.id.clone(),
         provider_ref: row.provider_ref.clone(),
@@ -165,7 +189,7 @@ fn query_about(row: &PaymentRow) -> Query {
         money: row.money.clone(),
         window: Some(Window {
             from: row.created_at,
-            to: DEFAULT_SEND_WINDOW.after(row.created_at),
+            to: DEFAULT_CHARGE_REQUEST_WINDOW.after(row.created_at),
         }),
         account: row.account.clone(),
         has_paid_sibling: false,

@@ -11,28 +11,30 @@ use tokio::time::{Instant as Moment, sleep_until, timeout};
 use crate::clock;
 use monitor::store_error::StoreError;
 use payments::evidence::Observed;
-use payments::links::LinkColumn;
-use payments::live::{FindingKey, Matches, Problem, RowMatch};
+use payments::links::ChargeLinkColumn;
+use payments::live::{
+    ChargeRowMatch, DatabaseRowMatches, FindingAcknowledgementKey, ReconciliationFailure,
+};
 use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
 /// A database counts as slow when it takes twice as long as the fastest one, plus this margin.
-const SLOW_MARGIN: Duration = Duration::from_secs(1);
+const SLOW_DATABASE_MARGIN: Duration = Duration::from_secs(1);
 
 /// The timeout of one query, regardless of the timeouts in the database's address.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The maximum number of charges in one SQL statement. A larger batch would use megabytes of memory
 /// and could time out.
-const CHARGES_AT_ONCE: usize = 600;
+const MAX_CHARGES_PER_QUERY: usize = 600;
 
 /// The largest accepted difference between the local clock and the database's clock. Charges are
 /// selected by local time, while rows are dated by the database.
-pub const MOST_SKEW: Seconds = Seconds(60);
+pub const MAX_CLOCK_SKEW: Seconds = Seconds(60);
 
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum DatabaseFailure {
     #[error("the database responds more slowly than the others")]
     Slow,
     #[error(transparent)]
@@ -42,12 +44,12 @@ enum Failure {
 struct Database {
     name: String,
     store: Arc<PgStore>,
-    failure: Option<Failure>,
+    failure: Option<DatabaseFailure>,
 }
 
 /// Selects whether a query skips a slow database or waits for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SlowDatabases {
+pub enum SlowDatabasePolicy {
     Skip,
     Await,
 }
@@ -55,7 +57,7 @@ pub enum SlowDatabases {
 /// The databases that share one provider, each with its current failure, if any.
 pub struct Databases {
     all: Vec<Database>,
-    pub slow_databases: SlowDatabases,
+    pub slow_databases: SlowDatabasePolicy,
 }
 
 impl Databases {
@@ -67,7 +69,7 @@ impl Databases {
         };
         Self {
             all: named.into_iter().map(database).collect(),
-            slow_databases: SlowDatabases::Skip,
+            slow_databases: SlowDatabasePolicy::Skip,
         }
     }
 
@@ -76,55 +78,59 @@ impl Databases {
     }
 
     /// Returns the databases that have not failed during the current reconciliation update.
-    pub fn responding(&self) -> impl Iterator<Item = &Arc<PgStore>> {
+    pub fn responding_stores(&self) -> impl Iterator<Item = &Arc<PgStore>> {
         let responding = self.all.iter().filter(|one| one.failure.is_none());
         responding.map(|one| &one.store)
     }
 
     pub fn any_responding(&self) -> bool {
-        self.responding().next().is_some()
+        self.responding_stores().next().is_some()
     }
 
     /// Returns the indexes of the databases that were skipped for being slow.
-    pub fn slow_indexes(&self) -> impl Iterator<Item = usize> {
-        let is_slow = |one: &Database| matches!(one.failure, Some(Failure::Slow));
+    pub fn slow_database_indexes(&self) -> impl Iterator<Item = usize> {
+        let is_slow = |one: &Database| matches!(one.failure, Some(DatabaseFailure::Slow));
         let all = self.all.iter().enumerate();
         all.filter_map(move |(index, one)| is_slow(one).then_some(index))
     }
 
     pub fn has_slow_database(&self) -> bool {
-        self.slow_indexes().next().is_some()
+        self.slow_database_indexes().next().is_some()
     }
 
-    pub fn problem_of(&self, index: usize) -> Option<Problem> {
+    pub fn failure_of_database(&self, index: usize) -> Option<ReconciliationFailure> {
         let database = self.all.get(index)?;
-        Some(Problem::Database {
+        Some(ReconciliationFailure::Database {
             index,
             name: database.name.clone(),
             why: database.failure.as_ref()?.to_string(),
         })
     }
 
-    pub fn problem(&self) -> Option<Problem> {
-        (0..self.all.len()).find_map(|index| self.problem_of(index))
+    pub fn first_database_failure(&self) -> Option<ReconciliationFailure> {
+        (0..self.all.len()).find_map(|index| self.failure_of_database(index))
     }
 
-    /// Starts an update: clears earlier failures, then marks a database as failed if some of its
-    /// rows may be invisible, as on a lagging standby.
-    pub async fn begin(&mut self) {
+    /// Starts an update of the reconciliation results: clears earlier failures, then marks a database as failed if some
+    /// of its rows may be invisible, as on a lagging standby.
+    pub async fn reset_failures_and_recheck(&mut self) {
         for database in &mut self.all {
             database.failure = None;
         }
-        self.check_visibility().await;
+        self.check_all_rows_visible().await;
     }
 
-    pub async fn check_visibility(&mut self) {
-        self.ask(async |store| store.sees_all_rows().await).await;
+    pub async fn check_all_rows_visible(&mut self) {
+        self.query_each_database(async |store| store.ensure_all_rows_visible().await)
+            .await;
     }
 
     /// Runs a query on every database that has not failed. The results are in the order of the
     /// databases.
-    pub async fn ask<T, F>(&mut self, query: impl Fn(Arc<PgStore>) -> F) -> Vec<Option<T>>
+    pub async fn query_each_database<T, F>(
+        &mut self,
+        query: impl Fn(Arc<PgStore>) -> F,
+    ) -> Vec<Option<T>>
     where
         T: Send + 'static,
         F: Future<Output = Result<T, StoreError>> + Send + 'static,
@@ -132,24 +138,24 @@ impl Databases {
         let began = Moment::now();
         let fastest = SetOnce::<Duration>::new();
         let are_several = self.all.len() > 1;
-        let skips_slow = self.slow_databases == SlowDatabases::Skip;
+        let skips_slow = self.slow_databases == SlowDatabasePolicy::Skip;
         let mut queries = Vec::new();
         for database in &mut self.all {
             let store = Arc::clone(&database.store);
             let running = database
                 .failure
                 .is_none()
-                .then(|| run_detached(query(store)));
+                .then(|| run_query_detached(query(store)));
             let fastest = &fastest;
             queries.push(async move {
                 let running = running?;
                 let too_slow =
-                    async { sleep_until(began + SLOW_MARGIN + *fastest.wait().await * 2).await };
+                    async { sleep_until(began + SLOW_DATABASE_MARGIN + *fastest.wait().await * 2).await };
                 let response = tokio::select! {
                     biased;
-                    error = database.store.failure(), if are_several => Err(error.into()),
-                    response = running => response.map_err(Failure::from),
-                    () = too_slow, if skips_slow => Err(Failure::Slow),
+                    error = database.store.wait_for_failed_poll(), if are_several => Err(error.into()),
+                    response = running => response.map_err(DatabaseFailure::from),
+                    () = too_slow, if skips_slow => Err(DatabaseFailure::Slow),
                 };
                 if response.is_ok() {
                     // This fails when another database was faster.
@@ -164,29 +170,32 @@ impl Databases {
     }
 
     /// Returns, for each database, the payment rows that match these charges.
-    pub async fn matches(
+    pub async fn rows_matching_charges(
         &mut self,
         provider: &HttpProvider,
         charges: &[Observed],
-    ) -> Vec<Option<Matches>> {
-        let links = provider.links();
-        self.ask(|store| {
+    ) -> Vec<Option<DatabaseRowMatches>> {
+        let links = provider.merchant_id_field_mappings();
+        self.query_each_database(|store| {
             let mut charges = charges.to_vec();
             let links = links.clone();
             async move {
-                let mut all = Matches::default();
-                let firsts = (0..).step_by(CHARGES_AT_ONCE);
-                for (piece, first) in charges.chunks_mut(CHARGES_AT_ONCE).zip(firsts) {
-                    if links.has(LinkColumn::OrderCode) || links.has(LinkColumn::Reference) {
-                        store.attribute(piece, &links).await?;
+                let mut all = DatabaseRowMatches::default();
+                let firsts = (0..).step_by(MAX_CHARGES_PER_QUERY);
+                for (piece, first) in charges.chunks_mut(MAX_CHARGES_PER_QUERY).zip(firsts) {
+                    if links.has_link_for_column(ChargeLinkColumn::OrderCode)
+                        || links.has_link_for_column(ChargeLinkColumn::Reference)
+                    {
+                        store.attribute_charges_to_rows(piece, &links).await?;
                     }
-                    let mut found = matches_with_clock_check(&store, piece).await?;
-                    found.drop_collisions(piece, &links);
+                    let mut found = match_charges_and_check_clock(&store, piece).await?;
+                    found.drop_row_number_collisions(piece, &links);
                     all.paid_once = found.paid_once;
-                    all.rows.extend(found.rows.into_iter().map(|hit| RowMatch {
-                        charge: first + hit.charge,
-                        ..hit
-                    }));
+                    all.rows
+                        .extend(found.rows.into_iter().map(|hit| ChargeRowMatch {
+                            charge: first + hit.charge,
+                            ..hit
+                        }));
                 }
                 Ok(all)
             }
@@ -196,10 +205,13 @@ impl Databases {
 
     /// Returns those findings in `keys` that an operator has acknowledged in any database. An
     /// unreadable audit log counts as empty.
-    pub async fn acknowledged(&mut self, keys: Vec<FindingKey>) -> Vec<FindingKey> {
-        let found = self.ask(|store| {
+    pub async fn acknowledged_findings(
+        &mut self,
+        keys: Vec<FindingAcknowledgementKey>,
+    ) -> Vec<FindingAcknowledgementKey> {
+        let found = self.query_each_database(|store| {
             let keys = keys.clone();
-            async move { Ok(store.acknowledged(&keys).await.unwrap_or_default()) }
+            async move { Ok(store.acknowledged_findings(&keys).await.unwrap_or_default()) }
         });
         found.await.into_iter().flatten().flatten().collect()
     }
@@ -207,10 +219,10 @@ impl Databases {
 
 /// Runs a query in its own task, so that it is never cancelled. Cancelling would close its
 /// connection, and the server may have no free one.
-async fn run_detached<T: Send + 'static>(
+async fn run_query_detached<T: Send + 'static>(
     query: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, StoreError> {
-    let ended = tokio::spawn(timeout(TIMEOUT, query)).await;
+    let ended = tokio::spawn(timeout(QUERY_TIMEOUT, query)).await;
     let ended = ended.map_err(|died| StoreError::CannotAnswer {
         why: died.to_string(),
     })?;
@@ -221,14 +233,14 @@ async fn run_detached<T: Send + 'static>(
 
 /// Reads the payment rows that match these charges. Fails if the database's clock differs too much
 /// from the local clock.
-pub async fn matches_with_clock_check(
+pub async fn match_charges_and_check_clock(
     store: &PgStore,
     charges: &[Observed],
-) -> Result<Matches, StoreError> {
+) -> Result<DatabaseRowMatches, StoreError> {
     let before = clock::now().0;
-    let (matches, at) = store.matches(charges).await?;
+    let (matches, at) = store.match_charges_to_rows(charges).await?;
     let skew = age(at, before).max(age(clock::now().0, at));
-    if skew > MOST_SKEW {
+    if skew > MAX_CLOCK_SKEW {
         let why = format!(
             "the clocks of this machine and the database are {} apart",
             format_duration(skew)

@@ -7,14 +7,17 @@ use tokio::sync::watch;
 
 use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
-use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
+use payments::live::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    reconciliation_rule_reports,
+};
 
 /// The latest reconciliation results for all databases. They are replaced together, so that a
 /// mismatch never appears under two databases at once.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Published {
+pub(super) struct PublishedSummaries {
     /// One summary per database, in order. The list is empty until the first results are published.
-    pub summaries: Vec<Summary>,
+    pub summaries: Vec<LiveReconciliationSummary>,
     /// The indexes of the databases that are still being reconciled.
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
@@ -22,32 +25,32 @@ pub(super) struct Published {
 
 /// Receives one provider's reconciliation results for one database.
 #[derive(Debug, Clone)]
-pub struct Subscription {
+pub struct ReconciliationSubscription {
     pub(super) provider: ProviderName,
-    pub(super) published: watch::Receiver<Published>,
+    pub(super) published: watch::Receiver<PublishedSummaries>,
     pub(super) database: usize,
 }
 
 /// The reconciliation results of all providers for one database.
 #[derive(Debug, Clone, Default)]
-pub struct Feed {
-    pub subscriptions: Vec<Subscription>,
+pub struct ReconciliationFeed {
+    pub subscriptions: Vec<ReconciliationSubscription>,
     /// The providers that are not reconciled, each with the reason.
-    pub left_out: Vec<Summary>,
+    pub left_out: Vec<LiveReconciliationSummary>,
 }
 
-/// Notices changes of the results that are worth a new snapshot.
+/// Notices changes in the reconciliation results that are worth a new snapshot.
 #[derive(Debug)]
-pub struct FeedWatcher {
-    subscriptions: Vec<Subscription>,
-    seen: Vec<Option<(Status, usize)>>,
+pub struct ReconciliationFeedWatcher {
+    subscriptions: Vec<ReconciliationSubscription>,
+    seen: Vec<Option<(LiveReconciliationStatus, usize)>>,
 }
 
-impl FeedWatcher {
+impl ReconciliationFeedWatcher {
     /// Waits until a provider's status or its number of findings has changed.
-    pub async fn changed(&mut self) {
+    pub async fn wait_for_change(&mut self) {
         loop {
-            let outline = |one: &mut Subscription| {
+            let outline = |one: &mut ReconciliationSubscription| {
                 let published = one.published.borrow_and_update();
                 let summary = published.summaries.get(one.database)?;
                 Some((summary.status.clone(), summary.findings.len()))
@@ -67,18 +70,18 @@ impl FeedWatcher {
     }
 }
 
-impl Feed {
-    pub fn watcher(&self) -> FeedWatcher {
-        FeedWatcher {
+impl ReconciliationFeed {
+    pub fn watcher(&self) -> ReconciliationFeedWatcher {
+        ReconciliationFeedWatcher {
             subscriptions: self.subscriptions.clone(),
             seen: vec![None; self.subscriptions.len()],
         }
     }
 
     /// Waits until each provider has reported a first result or a failure for this database.
-    pub async fn wait_for_first(&self) {
+    pub async fn wait_for_first_results(&self) {
         for mut one in self.subscriptions.iter().cloned() {
-            let is_ready = |seen: &Published| {
+            let is_ready = |seen: &PublishedSummaries| {
                 !seen.summaries.is_empty() && !seen.waiting.contains(&one.database)
             };
             // If the task has panicked, its provider is reported as not started.
@@ -86,11 +89,14 @@ impl Feed {
         }
     }
 
-    pub fn summaries(&self) -> Vec<Summary> {
-        let summary = |one: &Subscription| {
+    pub fn summaries(&self) -> Vec<LiveReconciliationSummary> {
+        let summary = |one: &ReconciliationSubscription| {
             let published = one.published.borrow().summaries.get(one.database).cloned();
             published.unwrap_or_else(|| {
-                Summary::without_comparison(one.provider.clone(), Status::NotStarted)
+                LiveReconciliationSummary::without_reconciliation(
+                    one.provider.clone(),
+                    LiveReconciliationStatus::NotStarted,
+                )
             })
         };
         let compared = self.subscriptions.iter().map(summary);
@@ -99,11 +105,15 @@ impl Feed {
 
     /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as
     /// violations of the built-in rules P1 to P6.
-    pub fn add_to(&self, snapshot: &mut Snapshot, unfinished: UnfinishedWindow) {
+    pub fn add_results_to_snapshot(
+        &self,
+        snapshot: &mut Snapshot,
+        unfinished: PartialReconciliationPolicy,
+    ) {
         snapshot.live = self.summaries();
-        let rules = rule_reports(&snapshot.live, unfinished, snapshot.db_now);
+        let rules = reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
         snapshot.rules.extend(rules);
-        let warning = |one: &Subscription| one.published.borrow().warning.clone();
+        let warning = |one: &ReconciliationSubscription| one.published.borrow().warning.clone();
         snapshot
             .remarks
             .extend(self.subscriptions.iter().find_map(warning));

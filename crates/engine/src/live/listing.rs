@@ -5,71 +5,85 @@ use std::time::Duration;
 use payments::evidence::Observed;
 use payments::ids::ProviderAccount;
 use payments::live::{
-    ChargeEvidence, Problem, Purpose, ReconciliationState, Round, Step, Stretch, union,
+    ChargeListingPurpose, ChargePeriodToList, ProviderChargeCache, ReconciliationFailure,
+    ReconciliationRound, ReconciliationState, ReconciliationStep, merge_touching_windows,
 };
 use payments::query::Window;
 
-use super::databases::SlowDatabases;
-use super::steps::{LONGEST_STRETCH, Worker};
+use super::databases::SlowDatabasePolicy;
+use super::steps::{MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
 use crate::account::Account;
 use crate::clock;
 
-/// The number of paid rows that the first step covers. Each later step covers twice as many.
-const FIRST_ROWS: usize = 2_000;
+/// The number of paid rows whose period the first charge listing covers. Each later listing covers twice as many.
+const FIRST_LISTING_PAID_ROW_COUNT: usize = 2_000;
 
 /// Lists periods, newest first, until `budget` is used up. Returns what they add to the evidence.
 ///
 /// The list has to show those of the `found` charges that were made in the listed periods.
-pub async fn list_for_look_up(
+pub async fn list_charges_for_look_up(
     account: &Account,
     state: &ReconciliationState,
     listed_account: Option<ProviderAccount>,
     periods: Vec<Window>,
     found: &[&Observed],
     budget: Duration,
-) -> Result<ChargeEvidence, Problem> {
+) -> Result<ProviderChargeCache, ReconciliationFailure> {
     let elapsed = clock::stopwatch();
     let (provider, scope, now) = (account.provider(), &account.scope, clock::now().0);
-    let mut periods = union(periods);
-    if let (Some(newest), Some(oldest), false) =
-        (periods.first(), periods.last(), provider.filters_by_time())
-    {
+    let mut periods = merge_touching_windows(periods);
+    if let (Some(newest), Some(oldest), false) = (
+        periods.first(),
+        periods.last(),
+        provider.can_filter_charge_list_by_time(),
+    ) {
         // Such a list is read from its newest charge for every period, so one long period is cheaper.
         periods = vec![Window {
             from: oldest.from,
             to: newest.to,
         }];
     }
-    let mut state = state.for_listing(scope, listed_account);
-    let mut round = Round::begin(&mut state, scope, now);
+    let mut state = state.empty_state_for_listing(scope, listed_account);
+    let mut round = ReconciliationRound::begin(&mut state, scope, now);
     let mut databases = account.databases();
-    databases.slow_databases = SlowDatabases::Await;
-    let mut worker = Worker {
+    databases.slow_databases = SlowDatabasePolicy::Await;
+    let mut worker = ReconciliationWorker {
         provider,
         databases: &mut databases,
         scope,
         now,
-        stretch: FIRST_ROWS,
+        stretch: FIRST_LISTING_PAID_ROW_COUNT,
     };
     for mut window in periods {
         while window.from < window.to && elapsed() < budget {
-            let purpose = Purpose::Compare;
-            let listed = Box::pin(worker.list(Stretch { window, purpose }, &mut round)).await?;
-            worker.databases.problem().map_or(Ok(()), Err)?;
+            let purpose = ChargeListingPurpose::Compare;
+            let listed = Box::pin(
+                worker.list_newest_charges(ChargePeriodToList { window, purpose }, &mut round),
+            )
+            .await?;
+            worker
+                .databases
+                .first_database_failure()
+                .map_or(Ok(()), Err)?;
             window.to = listed.from;
             if window.from < window.to {
-                worker.stretch = worker.stretch.saturating_mul(2).min(LONGEST_STRETCH);
+                worker.stretch = worker
+                    .stretch
+                    .saturating_mul(2)
+                    .min(MAX_ROWS_PER_COMPARISON);
             }
         }
     }
-    if provider.reads_by_id() {
-        for id in round.unmatched_samples() {
-            worker.run(Step::Read(id), &mut round).await?;
+    if provider.can_fetch_charge_by_id() {
+        for id in round.sample_unlisted_charge_ids() {
+            worker
+                .run_step(ReconciliationStep::Read(id), &mut round)
+                .await?;
         }
     }
     for charge in found {
-        if provider.lists_kind_of(&charge.provider_ref) {
-            round.expect_found(charge);
+        if provider.lists_object_kind_of_id(&charge.provider_ref) {
+            round.expect_charge_in_list(charge);
         }
     }
     round.finish_listing()

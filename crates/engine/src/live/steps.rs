@@ -7,72 +7,88 @@ use std::sync::Arc;
 use futures_util::stream::{self, StreamExt as _};
 use tokio::sync::mpsc;
 
-use super::databases::{Databases, matches_with_clock_check};
-use crate::calibration::calibrate;
+use super::databases::{Databases, match_charges_and_check_clock};
+use crate::calibration::calibrate_provider;
 use payments::calibration::Calibration;
 use payments::evidence::Observed;
 use payments::ids::ProviderAccount;
 use payments::live::{
-    ChargeId, ListedCharge, PaymentRow, Problem, Purpose, Round, Scope, Step, Stretch,
+    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListedCharge, LiveReconciliationSettings,
+    PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
 };
 use payments::query::Window;
 use payments::time::Instant;
-use provider::{ChargeList, HttpProvider, Pages};
+use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
 use store::postgres::PgStore;
 
-/// The number of paid rows in the first step of a round, which is small so that its result comes soon.
-pub const FIRST_STRETCH: usize = 500;
+/// The number of paid rows in the first step of a reconciliation round, which is small so that its result comes soon.
+pub const INITIAL_ROWS_PER_COMPARISON: usize = 500;
 
-/// The maximum number of paid rows that are compared in one step. This limits memory use, and how
-/// much work is lost if the program is interrupted.
-pub const LONGEST_STRETCH: usize = 10_000;
+/// The maximum number of paid rows that are compared in one reconciliation step. This limits memory use, and how much
+/// work is lost if the program is interrupted.
+pub const MAX_ROWS_PER_COMPARISON: usize = 10_000;
 
-/// A step is listed in time slices of about this many paid rows, which is six pages.
-const ROWS_PER_SLICE: usize = 570;
+/// The provider's charges are listed in time slices of about this many paid rows, which is six pages.
+const PAID_ROWS_PER_TIME_SLICE: usize = 570;
 
-/// The number of slices that are listed at the same time.
-const SLICES_AT_ONCE: usize = 9;
+/// The number of time slices whose charges are listed at the same time.
+const MAX_CONCURRENT_CHARGE_LISTINGS: usize = 9;
 
 /// The maximum number of pages of charges that are fetched for one time window. A longer list
 /// counts as a failure.
-pub const MOST_PAGES: usize = 300;
+pub const MAX_PAGES_PER_WINDOW: usize = 300;
 
 /// Sends the provider requests and database queries of one reconciliation round.
-pub struct Worker<'w> {
+pub struct ReconciliationWorker<'w> {
     pub provider: &'w HttpProvider,
     pub databases: &'w mut Databases,
-    pub scope: &'w Scope,
+    pub scope: &'w LiveReconciliationSettings,
     pub now: Instant,
-    /// The number of paid rows that a listing step covers.
+    /// The number of paid rows whose period one listing of the provider's charges covers.
     pub stretch: usize,
 }
 
-impl Worker<'_> {
-    pub async fn run(&mut self, step: Step, round: &mut Round<'_>) -> Result<(), Problem> {
+impl ReconciliationWorker<'_> {
+    pub async fn run_step(
+        &mut self,
+        step: ReconciliationStep,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
         match step {
-            Step::Calibrate => Box::pin(self.calibrate(round)).await?,
-            Step::ReadGroups => self.read_groups(round).await,
-            Step::List(stretch) => {
-                Box::pin(self.list(stretch, round)).await?;
+            ReconciliationStep::Calibrate => Box::pin(self.calibrate_api_key(round)).await?,
+            ReconciliationStep::ReadGroups => self.read_method_and_account_groups(round).await,
+            ReconciliationStep::List(stretch) => {
+                Box::pin(self.list_newest_charges(stretch, round)).await?;
             }
-            Step::ListChanges(window) => self.list_changes(window, round).await?,
-            Step::ReadOpenRows(Window { from, .. }) => {
-                let open = |store: Arc<_>| async move { PgStore::open_rows(&store, from).await };
-                let rows = self.databases.ask(open).await;
-                round.take_open_rows(rows.into_iter().flatten().flatten().collect());
+            ReconciliationStep::ListChanges(window) => {
+                self.list_refunds_and_disputes(window, round).await?;
             }
-            Step::ReadUnpaidRows(selections) => self.read_unpaid_rows(selections, round).await,
-            Step::AskRows(rows) => Box::pin(self.ask_rows(rows, round)).await?,
-            Step::AskPaidRows(band, selection) => {
-                Box::pin(self.ask_paid_rows(band, selection, round)).await?;
+            ReconciliationStep::ReadOpenRows(Window { from, .. }) => {
+                let open = |store: Arc<_>| async move {
+                    PgStore::open_payments_with_provider_id(&store, from).await
+                };
+                let rows = self.databases.query_each_database(open).await;
+                round.queue_open_payment_fetches(rows.into_iter().flatten().flatten().collect());
             }
-            Step::Read(asked) if !self.provider.lists_by_time() && !self.provider.reads_by_id() => {
-                Box::pin(self.read_through_rows(asked, round)).await?;
+            ReconciliationStep::ReadUnpaidRows(selections) => {
+                self.read_unpaid_rows(selections, round).await;
             }
-            Step::Read(asked) => self.read(asked, round).await?,
-            Step::Judge => self.judge(round).await,
+            ReconciliationStep::AskRows(rows) => {
+                Box::pin(self.look_up_and_match_rows(rows, round)).await?;
+            }
+            ReconciliationStep::AskPaidRows(band, selection) => {
+                Box::pin(self.look_up_paid_rows(band, selection, round)).await?;
+            }
+            ReconciliationStep::Read(asked)
+                if !self.provider.can_list_charges_by_time()
+                    && !self.provider.can_fetch_charge_by_id() =>
+            {
+                Box::pin(self.read_charge_by_our_reference(asked, round)).await?;
+            }
+            ReconciliationStep::Read(asked) => self.read_charge_by_id(asked, round).await?,
+            ReconciliationStep::Judge => self.recheck_tracked_charges(round).await,
         }
-        match self.databases.problem() {
+        match self.databases.first_database_failure() {
             Some(problem) if !self.databases.any_responding() => Err(problem),
             Some(_) | None => Ok(()),
         }
@@ -80,59 +96,64 @@ impl Worker<'_> {
 
     /// Tests that the provider's API key finds known paid payments, using the first database that
     /// has any. The test is skipped while a stored success is still valid.
-    async fn calibrate(&mut self, round: &mut Round<'_>) -> Result<(), Problem> {
+    async fn calibrate_api_key(
+        &mut self,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
         let stored = round.state().calibration().cloned();
-        let mut report = stored
-            .filter(|one| one.calibration == Calibration::Confirmed && one.is_current(self.now));
-        for store in self.databases.responding() {
+        let mut report = stored.filter(|one| {
+            one.calibration == Calibration::Confirmed && one.is_still_valid(self.now)
+        });
+        for store in self.databases.responding_stores() {
             if report
                 .as_ref()
                 .is_none_or(|one| one.calibration == Calibration::NoPaidRows)
             {
-                report = Some(calibrate(store, self.provider).await);
+                report = Some(calibrate_provider(store, self.provider).await);
             }
         }
-        report.map_or(Ok(()), |report| round.calibrated(report))
+        report.map_or(Ok(()), |report| round.apply_calibration(report))
     }
 
-    async fn read_groups(&mut self, round: &mut Round<'_>) {
-        let since = self.scope.window(self.now).from;
-        let groups = self.databases.ask(|store| async move {
+    async fn read_method_and_account_groups(&mut self, round: &mut ReconciliationRound<'_>) {
+        let since = self.scope.comparison_window(self.now).from;
+        let groups = self.databases.query_each_database(|store| async move {
             // Check the clocks first, because a wrong clock would only show as an empty list.
-            matches_with_clock_check(&store, &[]).await?;
-            store.row_groups(since).await
+            match_charges_and_check_clock(&store, &[]).await?;
+            store.payment_methods_and_accounts(since).await
         });
-        round.take_groups(groups.await.into_iter().flatten().flatten().collect());
+        round.apply_payment_method_groups(groups.await.into_iter().flatten().flatten().collect());
     }
 
-    /// Lists the newest part of a period, and returns that part.
-    pub async fn list(
+    /// Lists the provider's charges in the newest part of a period, and returns that part.
+    pub async fn list_newest_charges(
         &mut self,
-        wanted: Stretch,
-        round: &mut Round<'_>,
-    ) -> Result<Window, Problem> {
-        let (window, mut paid) = self.newest_part(wanted.window).await;
-        let slices = if self.provider.filters_by_time() {
-            slices(window, &paid)
+        wanted: ChargePeriodToList,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<Window, ReconciliationFailure> {
+        let (window, mut paid) = self.narrow_window_to_row_limit(wanted.window).await;
+        let slices = if self.provider.can_filter_charge_list_by_time() {
+            split_window_into_slices(window, &paid)
         } else {
             vec![window]
         };
-        for account in round.state().accounts(self.scope) {
+        for account in round.state().accounts_to_list(self.scope) {
             let (pages, mut listed) = mpsc::channel(2);
-            let listing = list_slices(self.provider, &slices, account.as_ref(), pages);
+            let listing =
+                list_charges_in_time_slices(self.provider, &slices, account.as_ref(), pages);
             let comparing = async {
                 while self.databases.any_responding()
                     && let Some(pages) = listed.recv().await
                 {
-                    self.compare(
-                        pages.map_err(failed)?,
+                    self.compare_pages_with_rows(
+                        pages.map_err(provider_failure)?,
                         account.as_ref(),
                         wanted.purpose,
                         round,
                     )
                     .await?;
                 }
-                Ok::<(), Problem>(())
+                Ok::<(), ReconciliationFailure>(())
             };
             // The provider is asked for more pages while the database answers about the last ones.
             let mut comparing = pin!(comparing);
@@ -141,39 +162,45 @@ impl Worker<'_> {
             () = listing => comparing.await?,
             }
         }
-        self.databases.check_visibility().await;
+        self.databases.check_all_rows_visible().await;
         for (index, rows) in paid.iter_mut().enumerate() {
-            rows.take_if(|_| self.databases.problem_of(index).is_some());
+            rows.take_if(|_| self.databases.failure_of_database(index).is_some());
         }
-        round.listed(Stretch { window, ..wanted }, paid);
+        round.finish_listed_period(ChargePeriodToList { window, ..wanted }, paid);
         Ok(window)
     }
 
-    async fn compare(
+    async fn compare_pages_with_rows(
         &mut self,
-        pages: Pages,
+        pages: ChargePageBatch,
         account: Option<&ProviderAccount>,
-        purpose: Purpose,
-        round: &mut Round<'_>,
-    ) -> Result<(), Problem> {
+        purpose: ChargeListingPurpose,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
         round.count_list_requests(pages.requests, purpose);
         let listed = pages.charges.into_iter().zip(pages.fields);
         let mut page: Vec<ListedCharge> = listed
             .map(|(charge, fields)| ListedCharge { charge, fields })
             .collect();
-        round.add_aliases(&mut page);
+        round.add_known_charge_id_aliases(&mut page);
         let charges: Vec<Observed> = page.iter().map(|one| one.charge.clone()).collect();
-        let rows = self.databases.matches(self.provider, &charges).await;
-        round.take_page(page, account, purpose, &rows)
+        let rows = self
+            .databases
+            .rows_matching_charges(self.provider, &charges)
+            .await;
+        round.process_charge_page(page, account, purpose, &rows)
     }
 
-    /// Shortens a time window to its newest part that is small enough for one step. Returns the
+    /// Shortens a time window to its newest part that is small enough for one reconciliation step. Returns the
     /// shortened window, and each database's paid rows within it.
-    async fn newest_part(&mut self, mut window: Window) -> (Window, Vec<Option<Vec<PaymentRow>>>) {
+    async fn narrow_window_to_row_limit(
+        &mut self,
+        mut window: Window,
+    ) -> (Window, Vec<Option<Vec<PaymentRow>>>) {
         let most = self.stretch;
-        let newest = self
-            .databases
-            .ask(|store| async move { store.newest_paid_rows(window, most).await });
+        let newest = self.databases.query_each_database(|store| async move {
+            store.newest_paid_payments(window, most).await
+        });
         let mut newest = newest.await;
         let cut_at = |rows: &Vec<PaymentRow>| Some(rows.get(most - 1)?.created_at);
         let Some(from) = newest.iter().flatten().filter_map(cut_at).max() else {
@@ -190,62 +217,82 @@ impl Worker<'_> {
         }
         window.from = window.from.max(from);
         // Further rows can have the same time as the last one.
-        let all = |store: Arc<_>| async move { PgStore::paid_rows(&store, window).await };
-        (window, self.databases.ask(all).await)
+        let all =
+            |store: Arc<_>| async move { PgStore::paid_payments_in_window(&store, window).await };
+        (window, self.databases.query_each_database(all).await)
     }
 
-    async fn list_changes(&mut self, window: Window, round: &mut Round<'_>) -> Result<(), Problem> {
+    async fn list_refunds_and_disputes(
+        &mut self,
+        window: Window,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
         let mut changed = BTreeSet::new();
         let mut refused = BTreeSet::new();
-        for account in round.state().accounts(self.scope) {
-            let changes = self.provider.changed_in(window, account.as_ref()).await;
-            let changes = changes.map_err(failed)?;
-            round.count_requests(changes.requests);
+        for account in round.state().accounts_to_list(self.scope) {
+            let changes = self
+                .provider
+                .list_refunded_or_disputed(window, account.as_ref())
+                .await;
+            let changes = changes.map_err(provider_failure)?;
+            round.add_to_request_count(changes.requests);
             refused.extend(changes.refused);
             changed.extend(changes.charges.into_iter().map(|id| ChargeId {
                 id,
                 account: account.clone(),
             }));
         }
-        round.take_changes(window, changed.into_iter().collect(), refused);
+        round.queue_changed_charges(window, changed.into_iter().collect(), refused);
         Ok(())
     }
 
-    async fn read(&mut self, asked: ChargeId, round: &mut Round<'_>) -> Result<(), Problem> {
-        let found = self.provider.inspect(&asked.id, asked.account.as_ref());
-        let found = found.await.map_err(failed)?.map(|found| ListedCharge {
-            charge: found.charge,
-            fields: found.fields,
-        });
-        round.count_requests(1);
+    async fn read_charge_by_id(
+        &mut self,
+        asked: ChargeId,
+        round: &mut ReconciliationRound<'_>,
+    ) -> Result<(), ReconciliationFailure> {
+        let found = self
+            .provider
+            .inspect_charge(&asked.id, asked.account.as_ref());
+        let found = found
+            .await
+            .map_err(provider_failure)?
+            .map(|found| ListedCharge {
+                charge: found.charge,
+                fields: found.fields,
+            });
+        round.add_to_request_count(1);
         if let Some(ListedCharge { charge, .. }) = &found
-            && self.provider.lists_kind_of(&charge.provider_ref)
+            && self.provider.lists_object_kind_of_id(&charge.provider_ref)
         {
-            round.expect_in_list(&asked.id, charge);
+            round.expect_unmatched_charge_in_list(&asked.id, charge);
         }
-        if found.is_none() && self.provider.hides_unpaid(&asked.id) {
-            round.take_hidden(asked);
+        if found.is_none() && self.provider.hides_unattempted_payments(&asked.id) {
+            round.process_unpaid_checkout_not_found(asked);
         } else {
-            round.take_charge(asked, found);
+            round.process_fetched_charge(asked, found);
         }
         Ok(())
     }
 
-    pub async fn judge(&mut self, round: &mut Round<'_>) {
-        let charges = round.state().charges();
-        let rows = self.databases.matches(self.provider, &charges).await;
-        round.judge(&rows, self.now);
+    pub async fn recheck_tracked_charges(&mut self, round: &mut ReconciliationRound<'_>) {
+        let charges = round.state().tracked_charges();
+        let rows = self
+            .databases
+            .rows_matching_charges(self.provider, &charges)
+            .await;
+        round.compare_tracked_charges(&rows, self.now);
     }
 }
 
 /// Cuts a window into slices with about the same number of paid rows, newest first.
-fn slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) -> Vec<Window> {
+fn split_window_into_slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) -> Vec<Window> {
     let rows = paid.iter().flatten().flatten();
     let mut times: Vec<Instant> = rows.map(|row| row.created_at).collect();
     times.sort_unstable_by(|one, other| other.cmp(one));
     let mut slices = Vec::new();
     let mut to = window.to;
-    for from in times.into_iter().step_by(ROWS_PER_SLICE).skip(1) {
+    for from in times.into_iter().step_by(PAID_ROWS_PER_TIME_SLICE).skip(1) {
         if window.from < from && from < to {
             slices.push(Window { from, to });
             to = from;
@@ -258,37 +305,38 @@ fn slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) -> Vec<Window> {
     slices
 }
 
-/// Lists the slices, several at a time, and sends each group of pages or the reason why there is none.
-async fn list_slices(
+/// Lists the provider's charges in these time slices, several at a time, and sends each group of pages, or the error,
+/// to the channel.
+async fn list_charges_in_time_slices(
     provider: &HttpProvider,
     slices: &[Window],
     account: Option<&ProviderAccount>,
-    pages: mpsc::Sender<Result<Pages, String>>,
+    pages: mpsc::Sender<Result<ChargePageBatch, String>>,
 ) {
     let mut lists = Vec::new();
     for window in slices {
-        lists.push(list_slice(
+        lists.push(list_charges_in_one_slice(
             provider,
-            ChargeList::from(*window).in_account(account.cloned()),
+            ChargeListCursor::from(*window).in_account(account.cloned()),
             &pages,
         ));
     }
     stream::iter(lists)
-        .buffer_unordered(SLICES_AT_ONCE)
+        .buffer_unordered(MAX_CONCURRENT_CHARGE_LISTINGS)
         .collect::<()>()
         .await;
 }
 
-async fn list_slice(
+async fn list_charges_in_one_slice(
     provider: &HttpProvider,
-    list: ChargeList,
-    sink: &mpsc::Sender<Result<Pages, String>>,
+    list: ChargeListCursor,
+    sink: &mpsc::Sender<Result<ChargePageBatch, String>>,
 ) {
     let mut rest = Some(list);
     let mut requests = 0;
     while let Some(list) = rest.take() {
-        let mut pages = if requests < MOST_PAGES {
-            provider.charges_made(list).await
+        let mut pages = if requests < MAX_PAGES_PER_WINDOW {
+            provider.list_next_charge_pages(list).await
         } else {
             Err(format!(
                 "the provider's list of charges has more than {requests} pages"
@@ -304,6 +352,6 @@ async fn list_slice(
     }
 }
 
-fn failed(why: String) -> Problem {
-    Problem::Provider { why }
+fn provider_failure(why: String) -> ReconciliationFailure {
+    ReconciliationFailure::Provider { why }
 }

@@ -7,10 +7,10 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::Persistence;
+use super::ReconciliationPersistence;
 use super::databases::Databases;
-use guard::plan::hash_of;
-use payments::live::{KeyFormat, ReconciliationState};
+use guard::plan::hash_plan_parts;
+use payments::live::{ReconciliationState, ReconciliationStateKeyFormat};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
@@ -25,34 +25,49 @@ enum StorageError {
 /// Returns the key under which a provider's reconciliation state is stored. It is a hash of the
 /// provider's name and account, and of each database's address and mapping.
 pub fn storage_key<'s>(
-    format: KeyFormat,
+    format: ReconciliationStateKeyFormat,
     provider: &HttpProvider,
     stores: impl IntoIterator<Item = &'s Arc<PgStore>>,
 ) -> String {
     let stores = stores.into_iter();
     let databases: Vec<String> = stores
-        .map(|store| store.comparison_identity(format))
+        .map(|store| store.database_and_mapping_identity(format))
         .collect();
-    let mut parts = vec![provider.name().as_str(), provider.fingerprint(format)];
+    let mut parts = vec![
+        provider.name().as_str(),
+        provider.account_fingerprint(format),
+    ];
     parts.extend(databases.iter().map(String::as_str));
-    hash_of(&parts).to_string()
+    hash_plan_parts(&parts).to_string()
 }
 
 /// Saves and loads the state of live reconciliation.
-pub struct Storage {
-    persistence: Persistence,
+pub struct ReconciliationStorage {
+    persistence: ReconciliationPersistence,
     key: String,
-    /// The key of release 0.2.0, which is read until a state has been stored under `key`.
+    /// The storage key of release 0.2.0, which is read until a reconciliation state has been stored under `key`.
     earlier_key: String,
     last_error: Mutex<Option<StorageError>>,
 }
 
-impl Storage {
-    pub fn new(persistence: Persistence, provider: &HttpProvider, databases: &Databases) -> Self {
+impl ReconciliationStorage {
+    pub fn new(
+        persistence: ReconciliationPersistence,
+        provider: &HttpProvider,
+        databases: &Databases,
+    ) -> Self {
         Self {
             persistence,
-            key: storage_key(KeyFormat::V2, provider, databases.stores()),
-            earlier_key: storage_key(KeyFormat::V1, provider, databases.stores()),
+            key: storage_key(
+                ReconciliationStateKeyFormat::V2,
+                provider,
+                databases.stores(),
+            ),
+            earlier_key: storage_key(
+                ReconciliationStateKeyFormat::V1,
+                provider,
+                databases.stores(),
+            ),
             last_error: Mutex::default(),
         }
     }
@@ -60,51 +75,58 @@ impl Storage {
     /// Loads every readable copy of the reconciliation state from the databases and the local
     /// file, oldest first. Another user or machine may have stored a newer copy.
     pub async fn load(&self, databases: &mut Databases) -> Vec<ReconciliationState> {
-        let mut copies = self.load_key(&self.key, databases).await;
+        let mut copies = self.load_copies_for_key(&self.key, databases).await;
         if copies.is_empty() {
-            copies = self.load_key(&self.earlier_key, databases).await;
+            copies = self.load_copies_for_key(&self.earlier_key, databases).await;
         }
         copies.sort_by_key(ReconciliationState::revision);
         copies
     }
 
-    async fn load_key(&self, key: &str, databases: &mut Databases) -> Vec<ReconciliationState> {
-        let Persistence::Stored { directory } = &self.persistence else {
+    async fn load_copies_for_key(
+        &self,
+        key: &str,
+        databases: &mut Databases,
+    ) -> Vec<ReconciliationState> {
+        let ReconciliationPersistence::Stored { directory } = &self.persistence else {
             return Vec::new();
         };
         let in_file = directory
             .as_ref()
-            .and_then(|directory| fs::read(directory.join(file_name(key))).ok())
+            .and_then(|directory| fs::read(directory.join(state_file_name(key))).ok())
             .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let in_databases = databases.ask(|store| {
+        let in_databases = databases.query_each_database(|store| {
             let key = key.to_owned();
-            async move { Ok(store.live_state(&key).await.ok().flatten()) }
+            async move { Ok(store.load_reconciliation_state(&key).await.ok().flatten()) }
         });
         let in_databases = in_databases.await.into_iter().flatten().flatten();
         in_databases.chain(in_file).collect()
     }
 
     pub async fn save(&self, databases: &Databases, state: &ReconciliationState) {
-        let Persistence::Stored { directory } = &self.persistence else {
+        let ReconciliationPersistence::Stored { directory } = &self.persistence else {
             return;
         };
-        if let Some(store) = databases.responding().next()
-            && store.save_live_state(&self.key, state).await.is_ok()
+        if let Some(store) = databases.responding_stores().next()
+            && store
+                .save_reconciliation_state(&self.key, state)
+                .await
+                .is_ok()
         {
-            *self.last_error() = None;
+            *self.lock_last_error() = None;
             return;
         }
         let written = directory
             .as_ref()
             .ok_or(StorageError::NoDirectory)
             .and_then(|directory| {
-                write(directory, &file_name(&self.key), state)
+                write_state_file(directory, &state_file_name(&self.key), state)
                     .map_err(|error| StorageError::Io(directory.clone(), error))
             });
-        *self.last_error() = written.err();
+        *self.lock_last_error() = written.err();
     }
 
-    fn last_error(&self) -> MutexGuard<'_, Option<StorageError>> {
+    fn lock_last_error(&self) -> MutexGuard<'_, Option<StorageError>> {
         self.last_error
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -112,8 +134,8 @@ impl Storage {
 
     /// Returns a warning, without a full stop, if the reconciliation state could not be saved last
     /// time.
-    pub fn warning(&self) -> Option<String> {
-        let error = self.last_error().as_ref()?.to_string();
+    pub fn save_failure_warning(&self) -> Option<String> {
+        let error = self.lock_last_error().as_ref()?.to_string();
         Some(format!(
             "Every run lists all of the provider's charges again, because the progress of \
              live reconciliation cannot be stored ({error}). Set XDG_STATE_HOME to a \
@@ -122,13 +144,13 @@ impl Storage {
     }
 }
 
-fn file_name(key: &str) -> String {
+fn state_file_name(key: &str) -> String {
     format!("{key}.json")
 }
 
 /// Replaces the state file atomically, so that another run never reads a partial file. Only the
 /// file's owner can read it.
-fn write(directory: &Path, name: &str, state: &ReconciliationState) -> io::Result<()> {
+fn write_state_file(directory: &Path, name: &str, state: &ReconciliationState) -> io::Result<()> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)

@@ -10,33 +10,33 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::time::{Instant, Seconds};
-use responses::Counts;
-use responses::split::{RawLine, Splitter};
-use responses::tally::{LogOptions, Tally};
+use responses::HttpResponseCounts;
+use responses::split::{LineSplitter, RawLine};
+use responses::tally::{LogOptions, LogResponseCounter};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::{Child, Command};
 use tokio::time::MissedTickBehavior;
 
-use super::{ASK_EVERY, Publisher, SourceError};
+use super::{ResponseCountError, ResponseCountPublisher, SOURCE_POLL_INTERVAL};
 use crate::clock;
 
 /// The command is assumed to have printed all past log lines once none has arrived for this long.
-const HISTORY_ENDS_AFTER: Duration = Duration::from_secs(2);
+const LOG_BACKLOG_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A log line counts as a past line, and not a live one, if it is dated more than this long before
 /// the command started.
-const DELIVERY_DELAY: Seconds = Seconds(10);
+const MAX_LOG_DELIVERY_DELAY: Seconds = Seconds(10);
 
-const PUBLISH_EVERY: Duration = Duration::from_millis(500);
+const PUBLISH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The time for which the command's output is still read after it exits. The limit is needed
 /// because its child processes may keep the pipes open.
-const DRAIN_WITHIN: Duration = Duration::from_secs(1);
+const OUTPUT_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-const BUFFER: usize = 16 * 1024;
-const LONGEST_ERROR_LINE: usize = 200;
+const READ_BUFFER_BYTES: usize = 16 * 1024;
+const MAX_ERROR_LINE_LENGTH: usize = 200;
 
 /// A failure of the command that prints the access log. Each message is printed after the command's
 /// name.
@@ -62,54 +62,59 @@ pub(super) struct LogCommand {
 }
 
 impl LogCommand {
-    pub(super) async fn follow(&self, publisher: &Publisher) {
+    pub(super) async fn run_repeatedly(&self, publisher: &ResponseCountPublisher) {
         loop {
             let running_for = clock::stopwatch();
-            publisher.publish(self.run(publisher).await);
+            publisher.publish(self.run_once(publisher).await);
             // A command that followed its log for a long time is started again almost at once.
-            let pause = ASK_EVERY.saturating_sub(running_for());
-            clock::pause(pause.max(Duration::from_secs(1))).await;
+            let pause = SOURCE_POLL_INTERVAL.saturating_sub(running_for());
+            clock::sleep_for(pause.max(Duration::from_secs(1))).await;
         }
     }
 
     /// Runs the log command once. Publishes response counts while it runs, and returns the final
     /// counts when it exits.
-    async fn run(&self, publisher: &Publisher) -> Result<Counts, SourceError> {
+    async fn run_once(
+        &self,
+        publisher: &ResponseCountPublisher,
+    ) -> Result<HttpResponseCounts, ResponseCountError> {
         let mut child = self.spawn()?;
-        let group = ProcessGroup::of(&child);
+        let group = ProcessGroup::from_child(&child);
         let mut stdout = Pipe::new(child.stdout.take());
         let mut stderr = Pipe::new(child.stderr.take());
-        let mut output = Output::new(self.options.clone());
+        let mut output = LogOutputCounts::new(self.options.clone());
         let mut last_error_line = String::new();
-        let mut ticks = tokio::time::interval(PUBLISH_EVERY);
+        let mut ticks = tokio::time::interval(PUBLISH_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let status = loop {
             tokio::select! {
-                () = stdout.read(|line| output.add(line)), if stdout.is_open() => {}
-                () = stderr.read(|line| keep_last_line(line, &mut last_error_line)), if stderr.is_open() => {}
+                () = stdout.read_chunk(|line| output.count_line(line)), if stdout.is_open() => {}
+                () = stderr.read_chunk(|line| keep_last_line(line, &mut last_error_line)), if stderr.is_open() => {}
                 status = child.wait() => break status.map_err(CommandError::Unreadable)?,
-                _ = ticks.tick() => output.publish(self.timeout, publisher),
+                _ = ticks.tick() => output.publish_counts(self.timeout, publisher),
             }
             // A command that floods its pipe must not starve the polls of the database.
             tokio::task::yield_now().await;
         };
         let drained = async {
             tokio::join!(
-                stdout.drain(|line| output.add(line)),
+                stdout.drain(|line| output.count_line(line)),
                 stderr.drain(|line| keep_last_line(line, &mut last_error_line)),
             )
         };
-        clock::within(DRAIN_WITHIN, drained).await;
+        clock::with_timeout(OUTPUT_DRAIN_TIMEOUT, drained).await;
         drop(group);
         if !status.success() {
-            let last_error_line = quotable(&last_error_line);
+            let last_error_line = sanitise_error_line(&last_error_line);
             return Err(CommandError::Failed {
                 status,
                 last_error_line,
             }
             .into());
         }
-        Ok(output.tally.counts(&publisher.name, clock::now().0)?)
+        Ok(output
+            .tally
+            .response_counts(&publisher.name, clock::now().0)?)
     }
 
     fn spawn(&self) -> Result<Child, CommandError> {
@@ -129,7 +134,7 @@ impl LogCommand {
 struct ProcessGroup(Option<Pid>);
 
 impl ProcessGroup {
-    fn of(child: &Child) -> Self {
+    fn from_child(child: &Child) -> Self {
         let id = child.id().and_then(|id| i32::try_from(id).ok());
         Self(id.map(Pid::from_raw))
     }
@@ -147,7 +152,7 @@ impl Drop for ProcessGroup {
 /// The command's standard output or standard error, read line by line.
 struct Pipe<R> {
     reader: Option<R>,
-    splitter: Splitter,
+    splitter: LineSplitter,
     buffer: Vec<u8>,
 }
 
@@ -155,8 +160,8 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
     fn new(reader: Option<R>) -> Self {
         Self {
             reader,
-            splitter: Splitter::default(),
-            buffer: vec![0; BUFFER],
+            splitter: LineSplitter::default(),
+            buffer: vec![0; READ_BUFFER_BYTES],
         }
     }
 
@@ -166,7 +171,7 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
 
     /// Reads one chunk, and passes each complete line to `each`. It is cancel-safe: dropping the
     /// future loses no data.
-    async fn read(&mut self, each: impl FnMut(RawLine<'_>)) {
+    async fn read_chunk(&mut self, each: impl FnMut(RawLine<'_>)) {
         let Some(reader) = &mut self.reader else {
             return;
         };
@@ -175,19 +180,19 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
             self.splitter.push(bytes, each);
         } else {
             self.reader = None;
-            self.splitter.finish(each);
+            self.splitter.finish_line(each);
         }
     }
 
     async fn drain(&mut self, mut each: impl FnMut(RawLine<'_>)) {
         while self.is_open() {
-            self.read(&mut each).await;
+            self.read_chunk(&mut each).await;
         }
     }
 }
 
 #[derive(Debug, Clone, Copy)]
-enum History {
+enum LogBacklogState {
     /// The command has not printed a log line with an HTTP response yet.
     Awaited,
     /// Past log lines are still arriving. The value is the time from the command's start to the
@@ -197,56 +202,56 @@ enum History {
 }
 
 /// The counts of the log lines that one run of the command has printed so far.
-struct Output {
-    tally: Tally,
-    history: History,
+struct LogOutputCounts {
+    tally: LogResponseCounter,
+    history: LogBacklogState,
     /// Log lines dated before this time are past lines, and later ones are live.
     live_from: Instant,
     running_for: Box<dyn Fn() -> Duration + Send + Sync>,
 }
 
-impl Output {
+impl LogOutputCounts {
     fn new(options: LogOptions) -> Self {
         Self {
-            tally: Tally::new(options),
-            history: History::Awaited,
-            live_from: DELIVERY_DELAY.before(clock::now().0),
+            tally: LogResponseCounter::new(options),
+            history: LogBacklogState::Awaited,
+            live_from: MAX_LOG_DELIVERY_DELAY.before(clock::now().0),
             running_for: Box::new(clock::stopwatch()),
         }
     }
 
-    fn add(&mut self, line: RawLine<'_>) {
-        let Some(at) = self.tally.add(line, clock::now().0) else {
+    fn count_line(&mut self, line: RawLine<'_>) {
+        let Some(at) = self.tally.count_line(line, clock::now().0) else {
             return;
         };
         let is_history = match self.history {
-            History::Awaited => true,
-            History::Arriving(_) => at < self.live_from,
-            History::Complete => false,
+            LogBacklogState::Awaited => true,
+            LogBacklogState::Arriving(_) => at < self.live_from,
+            LogBacklogState::Complete => false,
         };
         if is_history {
-            self.history = History::Arriving((self.running_for)());
+            self.history = LogBacklogState::Arriving((self.running_for)());
         }
     }
 
     /// Publishes the current response counts. While past log lines may still be arriving, it
     /// publishes nothing until the timeout has passed.
-    fn publish(&mut self, timeout: Duration, publisher: &Publisher) {
+    fn publish_counts(&mut self, timeout: Duration, publisher: &ResponseCountPublisher) {
         let running_for = (self.running_for)();
         let now = clock::now().0;
-        if let History::Arriving(last) = self.history
-            && running_for.saturating_sub(last) >= HISTORY_ENDS_AFTER
+        if let LogBacklogState::Arriving(last) = self.history
+            && running_for.saturating_sub(last) >= LOG_BACKLOG_IDLE_TIMEOUT
         {
-            self.history = History::Complete;
+            self.history = LogBacklogState::Complete;
         }
         match self.history {
-            History::Awaited | History::Arriving(_) if running_for < timeout => {}
-            History::Arriving(_) => {
-                self.tally.forget_old(now);
-                publisher.publish(Err(SourceError::Slow(Seconds(timeout.as_secs()))));
+            LogBacklogState::Awaited | LogBacklogState::Arriving(_) if running_for < timeout => {}
+            LogBacklogState::Arriving(_) => {
+                self.tally.drop_expired_counts(now);
+                publisher.publish(Err(ResponseCountError::Slow(Seconds(timeout.as_secs()))));
             }
-            History::Awaited | History::Complete => {
-                publisher.publish(self.tally.counts(&publisher.name, now));
+            LogBacklogState::Awaited | LogBacklogState::Complete => {
+                publisher.publish(self.tally.response_counts(&publisher.name, now));
             }
         }
     }
@@ -260,10 +265,10 @@ fn keep_last_line(line: RawLine<'_>, last_error_line: &mut String) {
 }
 
 /// Masks credentials in a line of standard error, and shortens it.
-fn quotable(last_error_line: &str) -> String {
+fn sanitise_error_line(last_error_line: &str) -> String {
     if last_error_line.is_empty() {
         return "it printed nothing on standard error".to_owned();
     }
-    let masked = Masks::default().hide(last_error_line);
-    masked.chars().take(LONGEST_ERROR_LINE).collect()
+    let masked = SensitiveDataMasker::default().mask_text(last_error_line);
+    masked.chars().take(MAX_ERROR_LINE_LENGTH).collect()
 }

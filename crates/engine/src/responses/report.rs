@@ -1,34 +1,34 @@
 //! Adds the HTTP response counts from an access log or Prometheus to a snapshot. They go into the
 //! same fields as counts that are read from a database table.
 
-use monitor::snapshot::{Offender, Snapshot};
+use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::Answer;
-use payments::rates::{Rates, Recent};
+use payments::rates::{RecentResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;
 use payments::time::{self, Instant};
-use responses::{ABSENT, Counts};
+use responses::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER};
 
 /// The current HTTP response counts, or the reason why they are not known.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Report {
-    Known(Box<Counts>),
+pub enum ResponseCountsReport {
+    Known(Box<HttpResponseCounts>),
     /// The counts are not available. The text names the log or server, and the reason.
     NotKnown(String),
 }
 
-impl Report {
+impl ResponseCountsReport {
     /// Writes the response rates and the clients with the most errors into the snapshot, replacing
     /// any that were read from the database.
-    pub fn add_to(self, snapshot: &mut Snapshot) {
+    pub fn add_counts_to_snapshot(self, snapshot: &mut Snapshot) {
         let at = snapshot.db_now;
-        snapshot.remarks.extend(self.unparsed_remark());
-        snapshot.remarks.extend(self.short_window_remark(at));
+        snapshot.remarks.extend(self.unparsed_log_lines_warning());
+        snapshot.remarks.extend(self.short_time_window_warning(at));
         match self {
             Self::Known(counts) => {
                 let mut offenders = counts.offenders;
                 let stuck = snapshot.stuck.value().map_or(&[][..], Vec::as_slice);
                 for offender in &mut offenders {
-                    complete_scope(offender, stuck);
+                    fill_in_idempotency_key_scope(offender, stuck);
                 }
                 snapshot.rates = Answer::known(counts.rates, at);
                 snapshot.offenders = Answer::known(offenders, at);
@@ -41,7 +41,7 @@ impl Report {
     }
 
     /// Returns a remark with the number of log lines that could not be parsed, if there are any.
-    pub fn unparsed_remark(&self) -> Option<String> {
+    pub fn unparsed_log_lines_warning(&self) -> Option<String> {
         let Self::Known(counts) = self else {
             return None;
         };
@@ -56,28 +56,30 @@ impl Report {
     }
 
     /// Returns a remark if the response counts go back less than five minutes.
-    pub fn short_window_remark(&self, now: Instant) -> Option<String> {
+    pub fn short_time_window_warning(&self, now: Instant) -> Option<String> {
         let Self::Known(counts) = self else {
             return None;
         };
-        let window = counts.rates.recent(now)?.window;
+        let window = counts.rates.recent_counts(now)?.window;
         let since = counts.rates.known_since?;
-        (window < Rates::WINDOW).then(|| {
+        (window < ResponseCountsPerMinute::RECENT_WINDOW).then(|| {
             format!(
                 "The counts of 409 and 422 cover less than five minutes: the data begins at \
                  {}",
-                time::clock(since)
+                time::format_time_of_day(since)
             )
         })
     }
 }
 
 /// Formats the recent response counts for the `check` and `doctor` commands.
-pub fn describe(Recent { counts, window }: Recent) -> String {
-    let window = if window < Rates::WINDOW {
+pub fn describe_recent_counts(
+    RecentResponseCounts { counts, window }: RecentResponseCounts,
+) -> String {
+    let window = if window < ResponseCountsPerMinute::RECENT_WINDOW {
         format!("{} s", window.0)
     } else {
-        time::spoken(window)
+        time::format_duration_for_prose(window)
     };
     format!(
         "{} in the last {window}, of which {} were 409 and {} were 422",
@@ -85,13 +87,13 @@ pub fn describe(Recent { counts, window }: Recent) -> String {
     )
 }
 
-/// Fills in a client's missing scope, if exactly one stuck record has the same idempotency key.
-fn complete_scope(offender: &mut Offender, stuck: &[Record]) {
+/// Fills in a rejected client's missing key scope, if exactly one stuck idempotency record has the same key.
+fn fill_in_idempotency_key_scope(offender: &mut RejectedClient, stuck: &[Record]) {
     let mut with_key = stuck
         .iter()
         .filter(|record| Some(&record.id.key) == offender.key.as_ref());
     if let (Some(only), None) = (with_key.next(), with_key.next())
-        && offender.scope.as_str() == ABSENT
+        && offender.scope.as_str() == MISSING_VALUE_PLACEHOLDER
     {
         offender.scope = only.id.scope.clone();
     }

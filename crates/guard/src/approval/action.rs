@@ -2,97 +2,100 @@
 //! database.
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
-use crate::plan::{Command, OperatorInput, Phrase, Refused, change_for, check_binding};
-use crate::record_facts::RecordFacts;
-use crate::saved_plan::Summary;
+use crate::plan::{
+    Command, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
+    resume_change_for_lease_holder,
+};
+use crate::record_facts::RecordWithHistory;
+use crate::saved_plan::PlanSummary;
 use payments::environment::Environment;
 use payments::ids::{EvidenceId, Holder, RecordId};
 use payments::policy::Context;
 use payments::time::{self, Instant};
 
-/// A request, response or withdrawal that passed its checks. The store consumes it.
+/// An approval request, an approver's response or a withdrawal that has passed its checks. The store consumes it.
 #[derive(Debug)]
 pub struct ApprovalAction {
     order: Command,
 }
 
 impl ApprovalAction {
-    /// Only the guard's own checks call this.
+    /// Wraps a database command. Only the guard's own checks call this.
     pub(crate) fn new(order: Command) -> Self {
         Self { order }
     }
 
     /// Adds the totals of the whole plan to a request for approval.
-    pub(crate) fn of_group(mut self, summary: &Summary) -> Self {
+    pub(crate) fn with_plan_summary(mut self, summary: &PlanSummary) -> Self {
         if let Some(plan) = &mut self.order.plan {
             plan.group = Some(summary.clone());
         }
         self
     }
 
-    /// Returns the arguments of the database function.
-    pub fn order(&self) -> &Command {
+    /// Returns the arguments of the database function that carries out this approval action.
+    pub fn database_command(&self) -> &Command {
         &self.order
     }
 
-    pub fn id(&self) -> RecordId {
-        self.order.id()
+    pub fn record_id(&self) -> RecordId {
+        self.order.record_id()
     }
 }
 
-const AGAIN: &str = "Nothing was sent. Check the request's current state.";
+const CHECK_REQUEST_STATE_MESSAGE: &str = "Nothing was sent. Check the request's current state.";
 
 /// Approves a request. The approver must be another person, the plan must be intact, the approver's
 /// own look-up must lead to the same plan, and the phrase must match.
-pub fn approve(
+pub fn approve_request(
     request: &ApprovalRequest,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     input: &OperatorInput,
     context: &Context,
-) -> Result<ApprovalAction, Refused> {
-    let (phrase, evidence) = ready(request, facts, context)?;
-    if !phrase.is(&input.phrase) {
-        return Err(Refused::new(
+) -> Result<ApprovalAction, StepRefusal> {
+    let (phrase, evidence) = check_approval_conditions(request, facts, context)?;
+    if !phrase.matches_input(&input.phrase) {
+        return Err(StepRefusal::new(
             "The confirmation phrase does not match.",
             "Nothing was sent. Type the phrase exactly as shown.",
         ));
     }
-    let mut order = answer(request, "approve", &input.reason, context);
+    let mut order = approval_response_command(request, "approve", &input.reason, context);
     order.evidence_id = Some(evidence);
     order.verdict = Some("approved");
     Ok(ApprovalAction::new(order))
 }
 
-/// Returns the phrase that approves the request, or the reason why it cannot be approved.
-pub fn approvable(
+/// Returns the confirmation phrase that an approver must type, or the reason why the request cannot be approved.
+pub fn approval_phrase(
     request: &ApprovalRequest,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     context: &Context,
-) -> Result<Phrase, Refused> {
-    ready(request, facts, context).map(|(phrase, _)| phrase)
+) -> Result<ConfirmationPhrase, StepRefusal> {
+    check_approval_conditions(request, facts, context).map(|(phrase, _)| phrase)
 }
 
-/// Runs every check of an approval except that of the phrase.
-fn ready(
+/// Runs every check for approving a request, except that of the confirmation phrase.
+fn check_approval_conditions(
     request: &ApprovalRequest,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     context: &Context,
-) -> Result<(Phrase, EvidenceId), Refused> {
-    answerable(request, context, facts.at)?;
-    here(&context.environment, facts)?;
+) -> Result<(ConfirmationPhrase, EvidenceId), StepRefusal> {
+    check_may_approve_or_refuse(request, context, facts.at)?;
+    check_same_environment(&context.environment, facts)?;
     let record = &facts.detail.record;
     if record.id != request.id
         || record.version != request.version
         || record.attempt != request.attempt
     {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "The record changed since the plan was made.",
             "The requester has to make a new plan.",
         ));
     }
     if let Some(plan) = &request.plan {
         let way_out = "The requester has to make a new plan.";
-        check_binding(
+        check_mapping_and_order_unchanged(
             plan.mapping.as_deref(),
             &plan.promises,
             &facts.detail.terms,
@@ -104,22 +107,24 @@ fn ready(
         .as_ref()
         .filter(|plan| plan.is_intact(request, &facts.detail.terms))
     else {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "The plan does not match its hash, so it may do something other than what it \
              says.",
             "Refuse the request, and tell the payments lead.",
         ));
     };
     if record.payment.is_none() && record.order != plan.record.order {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "Your own look-up shows a different order from the one in the plan.",
             "Refuse the request, or look the payment up again.",
         ));
     }
-    let asker = Holder::of_operator(&request.operator);
-    let (own, evidence) = change_for(facts, context, &asker)?;
-    if own.as_str() != plan.change.as_str() || own.parts() != plan.change.parts() {
-        return Err(Refused::new(
+    let asker = Holder::for_operator(&request.operator);
+    let (own, evidence) = resume_change_for_lease_holder(facts, context, &asker)?;
+    if own.as_str() != plan.change.as_str()
+        || own.plan_hash_inputs() != plan.change.plan_hash_inputs()
+    {
+        return Err(StepRefusal::new(
             format!(
                 "Your own look-up leads to a different step ({}) from the plan ({}).",
                 own.as_str(),
@@ -129,43 +134,43 @@ fn ready(
         ));
     }
     Ok((
-        Phrase::of_approval(&context.environment, record, &request.plan_hash),
+        ConfirmationPhrase::for_approval(&context.environment, record, &request.plan_hash),
         evidence,
     ))
 }
 
-/// Refuses a request. This needs no look-up and no reason.
-pub fn refuse(
+/// Refuses an approval request. This needs no provider look-up and no reason.
+pub fn refuse_approval_request(
     request: &ApprovalRequest,
     reason: &str,
     context: &Context,
     now: Instant,
-) -> Result<ApprovalAction, Refused> {
-    answerable(request, context, now)?;
-    let mut order = answer(request, "refuse", reason, context);
+) -> Result<ApprovalAction, StepRefusal> {
+    check_may_approve_or_refuse(request, context, now)?;
+    let mut order = approval_response_command(request, "refuse", reason, context);
     order.verdict = Some("refused");
     Ok(ApprovalAction::new(order))
 }
 
 /// Withdraws the operator's own request while it is still waiting.
-pub fn withdraw(
+pub fn withdraw_approval_request(
     request: &ApprovalRequest,
     reason: &str,
     context: &Context,
-) -> Result<ApprovalAction, Refused> {
+) -> Result<ApprovalAction, StepRefusal> {
     if request.state != ApprovalState::Waiting {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("The request is already {}.", request.state.as_str()),
-            AGAIN,
+            CHECK_REQUEST_STATE_MESSAGE,
         ));
     }
     if request.operator != context.operator {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("Only {} can withdraw this request.", request.operator),
             "An approver can refuse it instead.",
         ));
     }
-    Ok(ApprovalAction::new(answer(
+    Ok(ApprovalAction::new(approval_response_command(
         request, "withdraw", reason, context,
     )))
 }
@@ -176,11 +181,11 @@ pub fn withdraw_retry_request(
     resume: &ResumeRequest,
     reason: &str,
     context: &Context,
-) -> Result<ApprovalAction, Refused> {
-    if !resume.state.is_untaken() {
-        return Err(Refused::new(
+) -> Result<ApprovalAction, StepRefusal> {
+    if !resume.state.is_unclaimed() {
+        return Err(StepRefusal::new(
             format!("{} is already {}.", resume.number, resume.state.as_str()),
-            AGAIN,
+            CHECK_REQUEST_STATE_MESSAGE,
         ));
     }
     Ok(ApprovalAction::new(Command {
@@ -193,27 +198,28 @@ pub fn withdraw_retry_request(
     }))
 }
 
-/// Disputes a stored look-up. It is kept but is never proof again, and the record is escalated.
-pub fn dispute(
+/// Marks a stored provider look-up as disputed. The look-up is kept but never counts as proof again, and the
+/// idempotency record is escalated.
+pub fn dispute_look_up(
     look_up: EvidenceId,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     reason: &str,
     ticket: &str,
     context: &Context,
-) -> Result<ApprovalAction, Refused> {
-    here(&context.environment, facts)?;
+) -> Result<ApprovalAction, StepRefusal> {
+    check_same_environment(&context.environment, facts)?;
     let Some(evidence) = facts
         .evidence
         .iter()
         .find(|evidence| evidence.id == Some(look_up))
     else {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("This record has no look-up {look_up}."),
             "Run unstuck show to list its look-ups.",
         ));
     };
     if let Some(disputed) = &evidence.disputed {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("{look_up} is already disputed by {disputed}."),
             "Nothing was sent.",
         ));
@@ -224,13 +230,13 @@ pub fn dispute(
         .trim()
         .eq_ignore_ascii_case(context.operator.as_str().trim())
     {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "You cannot dispute your own look-up.",
             "Look the payment up again.",
         ));
     }
     if reason.trim().is_empty() || ticket.trim().is_empty() {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "A dispute needs a reason and a ticket.",
             "Give both, because someone will have to review the dispute.",
         ));
@@ -246,31 +252,35 @@ pub fn dispute(
 }
 
 /// Checks that this operator may approve or refuse the request.
-fn answerable(request: &ApprovalRequest, context: &Context, now: Instant) -> Result<(), Refused> {
+fn check_may_approve_or_refuse(
+    request: &ApprovalRequest,
+    context: &Context,
+    now: Instant,
+) -> Result<(), StepRefusal> {
     let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
     if request.state != ApprovalState::Waiting {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("The request is already {}.", request.state.as_str()),
-            AGAIN,
+            CHECK_REQUEST_STATE_MESSAGE,
         ));
     }
     if now > request.expires_at {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "The request expired at {}.",
-                time::dated(request.expires_at, now)
+                time::format_time_dated_unless_today(request.expires_at, now)
             ),
             "The requester can ask for approval again.",
         ));
     }
     if same(request.operator.as_str(), context.operator.as_str()) {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "You cannot approve or refuse your own plan.",
             "Ask another approver.",
         ));
     }
     if request.session_user == context.role {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "The request was made by the same database user ({}).",
                 context.role
@@ -281,12 +291,15 @@ fn answerable(request: &ApprovalRequest, context: &Context, now: Instant) -> Res
     Ok(())
 }
 
-fn here(environment: &Environment, facts: &RecordFacts) -> Result<(), Refused> {
+fn check_same_environment(
+    environment: &Environment,
+    facts: &RecordWithHistory,
+) -> Result<(), StepRefusal> {
     if facts.environment.as_ref() == Some(&environment.name) {
         return Ok(());
     }
     let name = facts.environment.as_deref().unwrap_or("not named");
-    Err(Refused::new(
+    Err(StepRefusal::new(
         format!(
             "The database's environment is {name}, but unstuck is configured for {environment}."
         ),
@@ -294,7 +307,7 @@ fn here(environment: &Environment, facts: &RecordFacts) -> Result<(), Refused> {
     ))
 }
 
-fn answer(
+fn approval_response_command(
     request: &ApprovalRequest,
     action: &'static str,
     reason: &str,

@@ -1,13 +1,17 @@
 //! Verifies that an approval request was stored, answered or withdrawn, for the result pages.
 
 use super::super::approval::request::{ApprovalRequest, ApprovalState};
-use super::super::plan_line::ReadBack;
-use super::super::record_facts::RecordFacts;
+use super::super::plan_line::EffectCheckResult;
+use super::super::record_facts::RecordWithHistory;
 use payments::ids::{ApprovalId, PlanHash};
-use payments::time::dated;
+use payments::time::format_time_dated_unless_today;
 
-/// Verifies that a request for the plan was stored after `newest`.
-pub(crate) fn kept(hash: &PlanHash, newest: Option<ApprovalId>, after: &RecordFacts) -> ReadBack {
+/// Verifies that an approval request for the plan was stored after the request `newest`.
+pub(crate) fn verify_request_stored(
+    hash: &PlanHash,
+    newest: Option<ApprovalId>,
+    after: &RecordWithHistory,
+) -> EffectCheckResult {
     let mine =
         |request: &&ApprovalRequest| request.plan_hash == *hash && Some(request.number) > newest;
     match after
@@ -16,39 +20,53 @@ pub(crate) fn kept(hash: &PlanHash, newest: Option<ApprovalId>, after: &RecordFa
         .filter(mine)
         .max_by_key(|request| request.number)
     {
-        Some(request) => ReadBack::Yes(format!("{}: {}", request.number, request.outcome_text())),
-        None => ReadBack::No("no new request for this plan is stored".to_owned()),
+        Some(request) => {
+            EffectCheckResult::Yes(format!("{}: {}", request.number, request.outcome_text()))
+        }
+        None => EffectCheckResult::No("no new request for this plan is stored".to_owned()),
     }
 }
 
-/// Verifies the state of a request that was answered or withdrawn.
-pub(crate) fn answered(number: ApprovalId, wanted: ApprovalState, after: &RecordFacts) -> ReadBack {
+/// Verifies the state of an approval request that was answered or withdrawn.
+pub(crate) fn verify_request_state(
+    number: ApprovalId,
+    wanted: ApprovalState,
+    after: &RecordWithHistory,
+) -> EffectCheckResult {
     let Some(request) = after
         .approvals
         .iter()
         .find(|request| request.number == number)
     else {
-        return ReadBack::NotKnown(format!("{number} is no longer listed; see the audit log"));
+        return EffectCheckResult::NotKnown(format!(
+            "{number} is no longer listed; see the audit log"
+        ));
     };
     // The requester may have carried out the plan before this check.
     let used = wanted == ApprovalState::Approved && request.state == ApprovalState::Used;
     let message = request.outcome_text();
     if request.state == wanted || used {
-        ReadBack::Yes(message)
+        EffectCheckResult::Yes(message)
     } else {
-        ReadBack::No(message)
+        EffectCheckResult::No(message)
     }
 }
 
 /// Returns the deadline for carrying out an approved plan.
-pub(crate) fn act_until(number: ApprovalId, after: &RecordFacts) -> ReadBack {
+pub(crate) fn verify_approval_deadline(
+    number: ApprovalId,
+    after: &RecordWithHistory,
+) -> EffectCheckResult {
     match after
         .approvals
         .iter()
         .find(|request| request.number == number)
         .and_then(|request| request.act_until)
     {
-        Some(until) => ReadBack::Yes(format!("until {}", dated(until, after.at))),
-        None => ReadBack::No("not approved".to_owned()),
+        Some(until) => EffectCheckResult::Yes(format!(
+            "until {}",
+            format_time_dated_unless_today(until, after.at)
+        )),
+        None => EffectCheckResult::No("not approved".to_owned()),
     }
 }

@@ -3,72 +3,76 @@
 //! Unlike a retry, none of them can cause a charge. The service only records what the provider has
 //! already reported.
 
-use super::request::{DecisionKind, ResumeRequest};
-use super::retry_result::Line;
-use crate::plan_line::ReadBack;
-use crate::record_facts::RecordFacts;
+use super::request::{ResumeDecisionKind, ResumeRequest};
+use super::retry_result::EffectVerification;
+use crate::plan_line::EffectCheckResult;
+use crate::record_facts::RecordWithHistory;
 use payments::ids::ResumeId;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 
-/// The name of this state on every screen and in every command.
+/// The label, on every screen and in every command, of a resume decision that the payment service has yet to carry out.
 pub const WAITING_FOR_SERVICE: &str = "waiting for your service";
 
-/// The number of decisions and retries that a poll reads, open ones first.
-pub const MOST_DECISIONS: usize = 1_000;
+/// The maximum number of resume decisions and retry requests that one poll reads, open ones first.
+pub const MAX_DECISIONS_PER_POLL: usize = 1_000;
 
 impl ResumeRequest {
-    /// Whether it lets the service call the provider again, which may charge.
+    /// Whether this request lets the service call the provider again, which may charge.
     pub fn is_retry(&self) -> bool {
-        self.action == DecisionKind::LetRetry
+        self.action == ResumeDecisionKind::LetRetry
     }
 
-    /// Whether it ends the operation and the service has yet to carry it out.
+    /// Returns true if this is a resume decision that ends the payment operation, and the payment service has yet to
+    /// carry it out.
     pub fn waits_for_service(&self) -> bool {
         !self.is_retry() && self.state.is_open()
     }
 
     /// Describes the service's task, such as `record ch_15 as paid`.
-    pub fn task(&self) -> String {
+    pub fn service_task_text(&self) -> String {
         let charge = self
             .provider_ref
             .as_ref()
             .map_or("the charge", |charge| charge.as_str());
         match self.action {
-            DecisionKind::Adopt => format!("record {charge} as paid"),
-            DecisionKind::Fail => format!("record {charge} as failed"),
-            DecisionKind::Reverse => format!("record {charge} as failed and refunded"),
-            DecisionKind::NotCharged => "record the payment as not charged".to_owned(),
-            DecisionKind::LetRetry => "retry the payment".to_owned(),
+            ResumeDecisionKind::Adopt => format!("record {charge} as paid"),
+            ResumeDecisionKind::Fail => format!("record {charge} as failed"),
+            ResumeDecisionKind::Reverse => format!("record {charge} as failed and refunded"),
+            ResumeDecisionKind::NotCharged => "record the payment as not charged".to_owned(),
+            ResumeDecisionKind::LetRetry => "retry the payment".to_owned(),
         }
     }
 }
 
-impl RecordFacts {
-    /// The decision about this operation that the service has yet to carry out.
-    pub fn waiting_decision(&self) -> Option<&ResumeRequest> {
-        self.requested_retry()
+impl RecordWithHistory {
+    /// Returns the resume decision about this payment that the payment service has yet to carry out.
+    pub fn decision_awaiting_service(&self) -> Option<&ResumeRequest> {
+        self.open_resume_request()
             .filter(|open| open.waits_for_service())
     }
 
-    /// The first decision or retry that was stored after the one with this number.
-    pub fn decision_after(&self, number: Option<ResumeId>) -> Option<&ResumeRequest> {
+    /// Returns the first resume decision or retry request that was stored after the one with this number.
+    pub fn next_resume_request_after(&self, number: Option<ResumeId>) -> Option<&ResumeRequest> {
         self.resumes
             .iter()
             .filter(|decision| Some(decision.number) > number)
             .min_by_key(|decision| decision.number)
     }
 
-    /// The number of the newest decision or retry.
-    pub fn newest_decision(&self) -> Option<ResumeId> {
+    /// Returns the number of the newest resume decision or retry request.
+    pub fn newest_resume_request_id(&self) -> Option<ResumeId> {
         self.resumes.iter().map(|decision| decision.number).max()
     }
 }
 
-/// Compares a decision with the rows as they were read after a worker finished it.
-pub fn decision_result(decision: &ResumeRequest, after: &RecordFacts) -> Vec<Line> {
+/// Compares a resume decision with the database rows as they were read after the service's worker carried it out.
+pub fn verify_resume_decision_result(
+    decision: &ResumeRequest,
+    after: &RecordWithHistory,
+) -> Vec<EffectVerification> {
     let record = &after.detail.record;
-    let wanted = if decision.action == DecisionKind::Adopt {
+    let wanted = if decision.action == ResumeDecisionKind::Adopt {
         PaymentStatus::Succeeded
     } else {
         PaymentStatus::Failed
@@ -78,24 +82,28 @@ pub fn decision_result(decision: &ResumeRequest, after: &RecordFacts) -> Vec<Lin
         .as_ref()
         .zip(decision.provider_ref.as_ref());
     let payment = match (&record.payment_status, charges) {
-        (Some(status), _) if *status != wanted => ReadBack::No(format!("payment is {status}")),
-        (_, Some((stored, decided))) if stored != decided => {
-            ReadBack::No(format!("stored charge is {stored}"))
+        (Some(status), _) if *status != wanted => {
+            EffectCheckResult::No(format!("payment is {status}"))
         }
-        (Some(status), _) => ReadBack::Yes(format!("payment is {status}")),
-        (None, _) => ReadBack::NotKnown("no payment row is linked to this record".to_owned()),
+        (_, Some((stored, decided))) if stored != decided => {
+            EffectCheckResult::No(format!("stored charge is {stored}"))
+        }
+        (Some(status), _) => EffectCheckResult::Yes(format!("payment is {status}")),
+        (None, _) => {
+            EffectCheckResult::NotKnown("no payment row is linked to this record".to_owned())
+        }
     };
     let finished = if record.status == RecordStatus::Done {
-        ReadBack::Yes("done".to_owned())
+        EffectCheckResult::Yes("done".to_owned())
     } else {
-        ReadBack::No(format!("record is {}", record.status))
+        EffectCheckResult::No(format!("record is {}", record.status))
     };
     vec![
-        Line {
-            asked: decision.task(),
+        EffectVerification {
+            asked: decision.service_task_text(),
             reported: payment,
         },
-        Line {
+        EffectVerification {
             asked: "finish the record".to_owned(),
             reported: finished,
         },

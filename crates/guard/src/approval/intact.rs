@@ -6,21 +6,27 @@
 use super::request::{ApprovalRequest, StoredPlan};
 use crate::action::Change;
 use crate::plan::{
-    COMMAND_PART, binding_parts, command_part, describe_limits, finished, finished_uncharged,
-    hash_of, order_part, written_order,
+    COMMAND_HASH_PREFIX, describe_guarantees, expected_order_version, external_command_hash_input,
+    hash_plan_parts, mapping_and_order_hash_parts, order_id_hash_input,
+    plan_lines_to_fail_uncharged, plan_lines_to_record_charge,
 };
 use crate::plan_line::PlanLine;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use payments::terms::OperationTerms;
+use payments::terms::PaymentMappingDetails;
 
-/// The number of parts at the start of every plan's hash. Scope and key are among them, and may be any text.
-const FIXED_PARTS: usize = 10;
+/// The number of fixed inputs at the start of every plan's hash. The idempotency scope and key are among them, and may
+/// be any text.
+const FIXED_HASH_PART_COUNT: usize = 10;
 
 impl StoredPlan {
-    /// Whether the hash covers the plan's content, the plan is for this record, amount and action,
-    /// and its text is that of its change.
-    pub(super) fn is_intact(&self, request: &ApprovalRequest, terms: &OperationTerms) -> bool {
+    /// Returns true if the hash covers the plan's content, the plan is for the approval request's record, amount and
+    /// action, and the plan's text describes its actual change.
+    pub(super) fn is_intact(
+        &self,
+        request: &ApprovalRequest,
+        terms: &PaymentMappingDetails,
+    ) -> bool {
         let parts: Vec<&str> = self.hashed.iter().map(String::as_str).collect();
         let attempt = request
             .attempt
@@ -33,55 +39,56 @@ impl StoredPlan {
             &request.action,
         ];
         let record = &self.record;
-        hash_of(&parts) == request.plan_hash
+        hash_plan_parts(&parts) == request.plan_hash
             && self.hash == request.plan_hash
             && parts.starts_with(&named)
             && self.change.as_str() == request.action
             && self.action == request.action
-            && self.hashed.ends_with(&self.change.parts())
+            && self.hashed.ends_with(&self.change.plan_hash_inputs())
             && (&record.id, &record.version, record.attempt)
                 == (&request.id, &request.version, request.attempt)
-            && order_part(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
+            && order_id_hash_input(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
  // Where the rows have no amount, the request has that of the charge.
- && (record.money == request.money || (record.money.is_none() && self.change.charge().is_some()))
-            && self.binding_is_hashed()
-            && self.command_is_hashed()
+ && (record.money == request.money || (record.money.is_none() && self.change.charge_id().is_some()))
+            && self.hash_covers_mapping_and_order()
+            && self.hash_covers_command()
             && self.text_matches_change(terms)
     }
 
-    /// Whether the hash and the database's checks cover the mapping and the order that the approver reads.
-    fn binding_is_hashed(&self) -> bool {
+    /// Returns true if the plan's hash and the database's checks cover the table mapping and the customer order that
+    /// the approver is shown.
+    fn hash_covers_mapping_and_order(&self) -> bool {
         let mapping = self.mapping.iter().map(|mark| format!("mapping {mark}"));
-        let mut parts = mapping.chain(binding_parts(None, &self.promises));
+        let mut parts = mapping.chain(mapping_and_order_hash_parts(None, &self.promises));
         parts.all(|part| self.hashed.contains(&part))
-            && self.expect.order_version.as_ref() == written_order(&self.promises)
+            && self.expect.order_version.as_ref() == expected_order_version(&self.promises)
     }
 
     /// Whether the command that the approver reads is the one that the hash covers, and there is no other.
-    fn command_is_hashed(&self) -> bool {
-        let hashed = self.hashed.iter().skip(FIXED_PARTS);
-        let commands = hashed.filter(|part| part.starts_with(COMMAND_PART));
-        commands.eq(&command_part(&self.promises))
+    fn hash_covers_command(&self) -> bool {
+        let hashed = self.hashed.iter().skip(FIXED_HASH_PART_COUNT);
+        let commands = hashed.filter(|part| part.starts_with(COMMAND_HASH_PREFIX));
+        commands.eq(&external_command_hash_input(&self.promises))
     }
 
-    /// Whether the text that the approver reads belongs to the change.
-    fn text_matches_change(&self, terms: &OperationTerms) -> bool {
+    /// Returns true if the plan text that the approver reads describes the change that the plan makes.
+    fn text_matches_change(&self, terms: &PaymentMappingDetails) -> bool {
         let wording = &self.wording;
         let message = [
             wording.will_not.as_str(),
             &wording.cannot_undo,
             &wording.if_it_fails,
         ];
-        message == describe_limits(&self.change, &self.promises) && self.promises_fit(terms)
+        message == describe_guarantees(&self.change, &self.promises)
+            && self.effects_match_change(terms)
     }
 
-    /// Whether the promises are those that a plan makes for this change. Only the provider's
-    /// response is free text.
+    /// Whether the listed effects are those that a plan has for this change. Only the provider's response is free text.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "what is not listed cannot be approved"
     )]
-    fn promises_fit(&self, terms: &OperationTerms) -> bool {
+    fn effects_match_change(&self, terms: &PaymentMappingDetails) -> bool {
         let newest = self.promises.iter().find_map(|line| match line {
             PlanLine::Decided { newest, .. } => *newest,
             _ => None,
@@ -94,7 +101,15 @@ impl StoredPlan {
             let names = |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);
             let found = self.promises.iter().find(names).cloned();
             found.is_some_and(|found| {
-                promises == finished(&self.record, terms, found, status, charge, newest)
+                promises
+                    == plan_lines_to_record_charge(
+                        &self.record,
+                        terms,
+                        found,
+                        status,
+                        charge,
+                        newest,
+                    )
             })
         };
         match &self.change {
@@ -103,7 +118,7 @@ impl StoredPlan {
                 ends(PaymentStatus::Failed, provider_ref)
             }
             Change::NotCharged { .. } => {
-                self.promises == finished_uncharged(&self.record, terms, newest)
+                self.promises == plan_lines_to_fail_uncharged(&self.record, terms, newest)
             }
             Change::LetRetry { .. } => {
                 matches!(self.promises.as_slice(), [PlanLine::RetryRequested { .. }])

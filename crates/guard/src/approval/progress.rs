@@ -1,12 +1,12 @@
 //! The approval status of an operator's own plan, and descriptions of a request.
 
 use super::super::action::Change;
-use super::super::approval::request::{ApprovalRequest, ApprovalState, Need};
+use super::super::approval::request::{ApprovalNeed, ApprovalRequest, ApprovalState};
 use super::super::plan_line::PlanLine;
-use super::super::record_facts::RecordFacts;
-use crate::plan::{Plan, Refused};
+use super::super::record_facts::RecordWithHistory;
+use crate::plan::{Plan, StepRefusal};
 use payments::policy::Context;
-use payments::time::{Instant, clock};
+use payments::time::{Instant, format_time_of_day};
 
 /// The approval status of a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub enum ApprovalProgress {
     ToAsk {
         /// The reason why approval is needed.
         why: String,
-        /// This operator's newest earlier request for the record, for any plan.
+        /// This operator's newest earlier approval request for the same idempotency record, for any plan.
         last: Option<Box<ApprovalRequest>>,
     },
     /// This plan is waiting for approval.
@@ -27,12 +27,19 @@ pub enum ApprovalProgress {
 }
 
 impl Plan {
-    /// Returns the approval status of this plan, given freshly read facts.
-    pub fn standing(&self, facts: &RecordFacts, context: &Context) -> ApprovalProgress {
-        let Need::Yes(why) = self.need() else {
+    /// Returns the approval status of this plan, given the freshly read idempotency record and its approval requests.
+    pub fn approval_status(
+        &self,
+        facts: &RecordWithHistory,
+        context: &Context,
+    ) -> ApprovalProgress {
+        let ApprovalNeed::Yes(why) = self.approval_need() else {
             return ApprovalProgress::NotNeeded;
         };
-        let counts = self.approval(facts, context).cloned().map(Box::new);
+        let counts = self
+            .own_approval_request(facts, context)
+            .cloned()
+            .map(Box::new);
         match counts {
             Some(request) if request.state == ApprovalState::Approved => {
                 ApprovalProgress::Approved(request)
@@ -40,7 +47,9 @@ impl Plan {
             Some(request) => ApprovalProgress::Waits(request),
             None => ApprovalProgress::ToAsk {
                 why: why.clone(),
-                last: newest_of(facts, context).cloned().map(Box::new),
+                last: newest_own_approval_request(facts, context)
+                    .cloned()
+                    .map(Box::new),
             },
         }
     }
@@ -48,7 +57,7 @@ impl Plan {
 
 impl Plan {
     /// Returns the expected effects of requesting approval for this plan.
-    pub fn request_effects(&self, facts: &RecordFacts) -> Vec<PlanLine> {
+    pub fn approval_request_effects(&self, facts: &RecordWithHistory) -> Vec<PlanLine> {
         let newest = facts.approvals.iter().map(|request| request.number).max();
         vec![
             PlanLine::Asked {
@@ -63,9 +72,13 @@ impl Plan {
 
     /// Checks whether this waiting plan may be carried out without approval (break-glass) at `at`,
     /// by the database's clock.
-    pub fn may_break_glass(&self, waits: &ApprovalRequest, at: Instant) -> Result<(), Refused> {
+    pub fn check_break_glass_allowed(
+        &self,
+        waits: &ApprovalRequest,
+        at: Instant,
+    ) -> Result<(), StepRefusal> {
         let Change::Adopt { .. } = self.change() else {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "This step cannot skip approval. Break-glass can only mark a payment as paid \
                  with an existing charge.",
                 "Wait for the approver, or escalate the record.",
@@ -73,14 +86,14 @@ impl Plan {
         };
         match waits.break_glass_from {
             Some(from) if at >= from => Ok(()),
-            Some(from) => Err(Refused::new(
+            Some(from) => Err(StepRefusal::new(
                 format!("An approver may still respond to {} in time.", waits.number),
                 format!(
                     "From {} you can continue without approval by giving an incident id.",
-                    clock(from)
+                    format_time_of_day(from)
                 ),
             )),
-            None => Err(Refused::new(
+            None => Err(StepRefusal::new(
                 "This request cannot skip approval.",
                 "Wait for the approver, or escalate the record.",
             )),
@@ -88,18 +101,21 @@ impl Plan {
     }
 }
 
-/// Returns this operator's newest request for a record, in any state.
-pub fn newest_of<'f>(facts: &'f RecordFacts, context: &Context) -> Option<&'f ApprovalRequest> {
+/// Returns this operator's newest approval request for an idempotency record, in any state.
+pub fn newest_own_approval_request<'f>(
+    facts: &'f RecordWithHistory,
+    context: &Context,
+) -> Option<&'f ApprovalRequest> {
     facts
         .approvals
         .iter()
-        .filter(|request| request.is_of(context))
+        .filter(|request| request.is_from_current_operator(context))
         .max_by_key(|request| request.number)
 }
 
 impl ApprovalRequest {
     /// Whether this operator made the request, as the same database user.
-    pub fn is_of(&self, context: &Context) -> bool {
+    pub fn is_from_current_operator(&self, context: &Context) -> bool {
         self.operator == context.operator && self.session_user == context.role
     }
 
@@ -111,8 +127,10 @@ impl ApprovalRequest {
             .map_or_else(|| "nobody".to_owned(), ToString::to_string);
         let at = self
             .decided_at
-            .map_or_else(|| "an unknown time".to_owned(), clock);
-        let until = |end: Option<Instant>| end.map_or_else(|| "an unknown time".to_owned(), clock);
+            .map_or_else(|| "an unknown time".to_owned(), format_time_of_day);
+        let until = |end: Option<Instant>| {
+            end.map_or_else(|| "an unknown time".to_owned(), format_time_of_day)
+        };
         let words = self
             .decided_reason
             .as_ref()
@@ -120,8 +138,8 @@ impl ApprovalRequest {
         match self.state {
             ApprovalState::Waiting => format!(
                 "waiting since {}, expires at {}",
-                clock(self.at),
-                clock(self.expires_at)
+                format_time_of_day(self.at),
+                format_time_of_day(self.expires_at)
             ),
             ApprovalState::Approved => {
                 format!(
@@ -132,7 +150,10 @@ impl ApprovalRequest {
             ApprovalState::Refused => format!("refused by {who} at {at}{words}"),
             ApprovalState::Withdrawn => format!("withdrawn by {who} at {at}{words}"),
             ApprovalState::Expired => {
-                format!("expired at {} without a response", clock(self.expires_at))
+                format!(
+                    "expired at {} without a response",
+                    format_time_of_day(self.expires_at)
+                )
             }
             ApprovalState::Lapsed => {
                 format!(
@@ -148,7 +169,7 @@ impl ApprovalRequest {
     }
 
     /// Describes what the requester should do next.
-    pub fn next_step_text(&self) -> &'static str {
+    pub fn advice_for_requester(&self) -> &'static str {
         match self.state {
             ApprovalState::Waiting => {
                 "You can do other work. A notice appears when an approver responds."

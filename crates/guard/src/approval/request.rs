@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::action::{Change, SecondPerson};
+use super::super::action::{ApprovalRule, Change};
 use super::super::plan_line::PlanLine;
-use crate::plan::expect::{Expect, Wording};
-use crate::record_facts::RecordFacts;
+use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
+use crate::record_facts::RecordWithHistory;
 use payments::calibration::Calibration;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{ChargeOwner, Evidence};
@@ -21,7 +21,7 @@ use payments::time::Instant;
 /// Whether a change needs approval.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "need", content = "why")]
-pub enum Need {
+pub enum ApprovalNeed {
     /// No approval is needed.
     No,
     /// Approval is needed, for the reason in this sentence.
@@ -31,58 +31,60 @@ pub enum Need {
 /// Decides whether `change` needs approval for this payment in this environment.
 pub fn approval_needed(
     change: &Change,
-    facts: &RecordFacts,
+    facts: &RecordWithHistory,
     environment: &Environment,
     policy: &Policy,
-) -> Need {
-    let always = |why: &str| Need::Yes(format!("{why}, so it always needs approval."));
-    let calibration = facts.newest_evidence().and_then(Evidence::calibration);
+) -> ApprovalNeed {
+    let always = |why: &str| ApprovalNeed::Yes(format!("{why}, so it always needs approval."));
+    let calibration = facts
+        .newest_provider_look_up()
+        .and_then(Evidence::calibration);
     let rests_on_absence = matches!(change, Change::LetRetry { .. } | Change::NotCharged { .. });
-    match change.second_person() {
-        SecondPerson::Never => Need::No,
-        SecondPerson::Always(why)
+    match change.approval_rule() {
+        ApprovalRule::Never => ApprovalNeed::No,
+        ApprovalRule::Always(why)
             if rests_on_absence && calibration == Some(Calibration::NoPaidRows) =>
         {
-            Need::Yes(format!(
+            ApprovalNeed::Yes(format!(
                 "{why}, so it always needs approval. There is no paid payment with which to \
                  test the provider's API key, so the approver also has to confirm the \
                  account and the links."
             ))
         }
-        SecondPerson::ByRisk if adopts_charge_of_the_order(change, facts) => {
+        ApprovalRule::ByRisk if uses_charge_matched_by_order(change, facts) => {
             always("This uses a charge that names the order but not this payment")
         }
-        SecondPerson::ByRisk if adopts_charge_that_may_be_refunded(change, facts) => {
+        ApprovalRule::ByRisk if uses_possibly_refunded_charge(change, facts) => {
             always("The provider cannot show whether this charge was refunded")
         }
-        SecondPerson::Always(why) => always(why),
-        SecondPerson::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
+        ApprovalRule::Always(why) => always(why),
+        ApprovalRule::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
             always("This payment has a disputed look-up")
         }
-        SecondPerson::ByRisk
+        ApprovalRule::ByRisk
             if facts
-                .newest_evidence()
-                .is_some_and(Evidence::is_from_reports) =>
+                .newest_provider_look_up()
+                .is_some_and(Evidence::is_from_settlement_or_webhooks) =>
         {
             always("The provider was not asked and this relies on its reports or events")
         }
-        SecondPerson::ByRisk if environment.kind != EnvironmentKind::Production => Need::No,
-        SecondPerson::ByRisk => {
+        ApprovalRule::ByRisk if environment.kind != EnvironmentKind::Production => ApprovalNeed::No,
+        ApprovalRule::ByRisk => {
             let Some(money) = &facts.detail.record.money else {
-                return Need::Yes(format!(
+                return ApprovalNeed::Yes(format!(
                     "The environment {environment} is production, and the amount \
                      is not known."
                 ));
             };
             match policy.approval_limits.get(&money.currency) {
                 Some(limit) if money.minor < limit.minor => {
-                    by_database_limit(money, facts, environment)
+                    approval_need_by_amount_limit(money, facts, environment)
                 }
-                Some(limit) => Need::Yes(format!(
+                Some(limit) => ApprovalNeed::Yes(format!(
                     "The environment {environment} is production, and {money} is \
                      {limit} or more."
                 )),
-                None => Need::Yes(format!(
+                None => ApprovalNeed::Yes(format!(
                     "The environment {environment} is production, where every {} amount needs it.",
                     money.currency
                 )),
@@ -91,8 +93,13 @@ pub fn approval_needed(
     }
 }
 
-/// Applies the limit that the database enforces, which may be stricter than the configuration's.
-fn by_database_limit(money: &Money, facts: &RecordFacts, environment: &Environment) -> Need {
+/// Decides whether the amount needs approval under the limit that the database enforces, which may be stricter than the
+/// configuration's.
+fn approval_need_by_amount_limit(
+    money: &Money,
+    facts: &RecordWithHistory,
+    environment: &Environment,
+) -> ApprovalNeed {
     let production = format!("The environment {environment} is production");
     match facts
         .detail
@@ -101,7 +108,7 @@ fn by_database_limit(money: &Money, facts: &RecordFacts, environment: &Environme
         .approval_limit
         .map(|limit| limit.minor)
     {
-        Some(None) => Need::Yes(format!(
+        Some(None) => ApprovalNeed::Yes(format!(
             "{production}, and its database requires approval for every {} amount.",
             money.currency
         )),
@@ -110,34 +117,37 @@ fn by_database_limit(money: &Money, facts: &RecordFacts, environment: &Environme
                 minor,
                 currency: money.currency.clone(),
             };
-            Need::Yes(format!(
+            ApprovalNeed::Yes(format!(
                 "{production}, and its database requires approval from {limit}."
             ))
         }
-        Some(Some(_)) | None => Need::No,
+        Some(Some(_)) | None => ApprovalNeed::No,
     }
 }
 
-fn adopts_charge_of_the_order(change: &Change, facts: &RecordFacts) -> bool {
+fn uses_charge_matched_by_order(change: &Change, facts: &RecordWithHistory) -> bool {
     let Change::Adopt { provider_ref, .. } = change else {
         return false;
     };
     let mut charges = facts
-        .newest_evidence()
+        .newest_provider_look_up()
         .into_iter()
         .flat_map(Evidence::charges);
-    charges.any(|hit| hit.is(provider_ref) && hit.owner(&facts.detail) == ChargeOwner::ThisOrder)
+    charges.any(|hit| {
+        hit.is_known_by_id(provider_ref)
+            && hit.owning_payment_or_order(&facts.detail) == ChargeOwner::ThisOrder
+    })
 }
 
-fn adopts_charge_that_may_be_refunded(change: &Change, facts: &RecordFacts) -> bool {
+fn uses_possibly_refunded_charge(change: &Change, facts: &RecordWithHistory) -> bool {
     let Change::Adopt { provider_ref, .. } = change else {
         return false;
     };
     let mut charges = facts
-        .newest_evidence()
+        .newest_provider_look_up()
         .into_iter()
         .flat_map(Evidence::charges);
-    charges.any(|hit| hit.is(provider_ref) && !hit.details.refund_visibility.is_shown())
+    charges.any(|hit| hit.is_known_by_id(provider_ref) && !hit.details.refund_visibility.is_shown())
 }
 
 /// The complete plan, as it is stored for the approver.
@@ -152,13 +162,13 @@ pub struct StoredPlan {
     pub record: Record,
     pub promises: Vec<PlanLine>,
     /// The plan's assumptions and guarantees.
-    pub wording: Wording,
+    pub wording: PlanAssumptions,
     /// The values that the payment and the charge must have.
-    pub expect: Expect,
+    pub expect: ExpectedPaymentValues,
     /// The reason a failed payment is given.
     pub failure_reason: Option<String>,
     /// The reason why approval is needed.
-    pub need: Need,
+    pub need: ApprovalNeed,
     /// The time of the plan, by the requester's clock.
     pub made_at: Instant,
     /// The hash of the installed functions that the plan was made for.
@@ -167,7 +177,7 @@ pub struct StoredPlan {
     /// The totals and exceptions of the whole plan, if this is one step of several. No hash covers
     /// them, so they are only the requester's statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub group: Option<crate::saved_plan::Summary>,
+    pub group: Option<crate::saved_plan::PlanSummary>,
 }
 
 /// The state of an approval request.
@@ -273,24 +283,24 @@ pub enum ResumeState {
 }
 
 impl ResumeState {
-    /// Returns the name that `get_requests` uses.
+    /// Returns the name that this state has in the query `get_requests`.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 
-    /// Whether it can still have an effect.
+    /// Whether a request in this state can still have an effect.
     pub fn is_open(self) -> bool {
         matches!(self, Self::Waiting | Self::Unanswered | Self::Taken)
     }
 
-    /// Whether its result was reported. An expired request has none yet, because a recoverer that
-    /// claimed it in time may still report one.
-    pub fn is_reported(self) -> bool {
+    /// Whether the request's result was reported. An expired request has none yet, because a recoverer that claimed it
+    /// in time may still report one.
+    pub fn has_reported_result(self) -> bool {
         matches!(self, Self::Finished | Self::Refused | Self::Withdrawn)
     }
 
-    /// Whether a recoverer can still claim it, and an operator can still withdraw it.
-    pub fn is_untaken(self) -> bool {
+    /// Whether a recoverer can still claim the request, and an operator can still withdraw it.
+    pub fn is_unclaimed(self) -> bool {
         matches!(self, Self::Waiting | Self::Unanswered)
     }
 }
@@ -310,7 +320,7 @@ impl ResumeState {
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub enum DecisionKind {
+pub enum ResumeDecisionKind {
     Adopt,
     Fail,
     Reverse,
@@ -327,7 +337,7 @@ pub enum DecisionKind {
 pub struct ResumeRequest {
     pub number: ResumeId,
     #[serde(default)]
-    pub action: DecisionKind,
+    pub action: ResumeDecisionKind,
     /// The charge that the operation is to end with.
     #[serde(default)]
     pub provider_ref: Option<ProviderRef>,

@@ -5,28 +5,31 @@
 //! provider.
 
 use super::super::approval::request::ResumeRequest;
-use super::super::plan_line::{PlanLine, ReadBack};
-use super::super::record_facts::RecordFacts;
+use super::super::plan_line::{EffectCheckResult, PlanLine};
+use super::super::record_facts::RecordWithHistory;
 use payments::evidence::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time;
 
-/// One expected effect, and whether the record confirms it.
+/// One expected effect of an action, and whether the idempotency record confirms it afterwards.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
+pub struct EffectVerification {
     pub asked: String,
-    pub reported: ReadBack,
+    pub reported: EffectCheckResult,
 }
 
 /// Compares the expected effects of a retry request with the record as it was read afterwards.
-pub fn retry_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line> {
+pub fn verify_retry_result(
+    resume: &ResumeRequest,
+    after: &RecordWithHistory,
+) -> Vec<EffectVerification> {
     let key = after
         .detail
         .provider_key
         .as_ref()
         .map_or_else(|| "the same key".to_owned(), |key| format!("key {key}"));
-    let line = |asked: String, reported: ReadBack| Line { asked, reported };
+    let line = |asked: String, reported: EffectCheckResult| EffectVerification { asked, reported };
     let from = resume.attempt;
     // Only a worker that took the retry raises the attempt, and only where the schema counts one.
     let counts_attempt = resume.worker.is_some() && after.detail.record.attempt.is_some();
@@ -37,28 +40,28 @@ pub fn retry_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line> {
                 from.0,
                 from.0.saturating_add(1)
             ),
-            PlanLine::LeaseTaken { from }.read_back(after),
+            PlanLine::LeaseTaken { from }.verify_effect(after),
         )
     });
     let outcome = [
         line(
             format!("at most ONE charge, with {key}"),
-            charges(resume, after),
+            verify_charge_count(resume, after),
         ),
         line(
             "the payment gets the provider's outcome".to_owned(),
-            payment(after),
+            verify_payment_status_is_final(after),
         ),
         line(
             "record done: retries stop getting 409".to_owned(),
-            done(after),
+            verify_idempotency_record_done(after),
         ),
     ];
     lease.into_iter().chain(outcome).collect()
 }
 
-/// Verifies the number of charges, which needs a look-up made after the retry ended.
-fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
+/// Verifies the number of charges, which needs a provider look-up made after the retry ended.
+fn verify_charge_count(resume: &ResumeRequest, after: &RecordWithHistory) -> EffectCheckResult {
     let record = &after.detail.record;
     let stored = record.provider_ref.as_ref();
     let latest = after
@@ -70,27 +73,31 @@ fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
             || "no charge is stored".to_owned(),
             |one| format!("{one} is stored"),
         );
-        return ReadBack::NotKnown(format!(
+        return EffectCheckResult::NotKnown(format!(
             "{stored}; look the payment up to count its charges"
         ));
     };
-    let at = time::dated(latest.started_at, after.at);
-    match moved(latest, after).as_deref() {
-        None => ReadBack::NotKnown(format!("the look-up at {at} was not conclusive")),
-        Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => ReadBack::No(
-            format!("our database says SUCCEEDED, but the provider showed no charge at {at}"),
-        ),
-        Some([]) => ReadBack::Yes(format!("no charge moved money (look-up at {at})")),
-        Some([one]) if stored.is_some_and(|stored| one.is(stored)) => ReadBack::Yes(format!(
-            "one charge: {}, {} (look-up at {at})",
-            one.provider_ref,
-            one.money()
-        )),
-        Some([one]) => ReadBack::No(format!(
+    let at = time::format_time_dated_unless_today(latest.started_at, after.at);
+    match charges_that_moved_money(latest, after).as_deref() {
+        None => EffectCheckResult::NotKnown(format!("the look-up at {at} was not conclusive")),
+        Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => {
+            EffectCheckResult::No(format!(
+                "our database says SUCCEEDED, but the provider showed no charge at {at}"
+            ))
+        }
+        Some([]) => EffectCheckResult::Yes(format!("no charge moved money (look-up at {at})")),
+        Some([one]) if stored.is_some_and(|stored| one.is_known_by_id(stored)) => {
+            EffectCheckResult::Yes(format!(
+                "one charge: {}, {} (look-up at {at})",
+                one.provider_ref,
+                one.money()
+            ))
+        }
+        Some([one]) => EffectCheckResult::No(format!(
             "the look-up at {at} found {}, which is not the stored charge",
             one.provider_ref
         )),
-        Some([first, second, ..]) => ReadBack::No(format!(
+        Some([first, second, ..]) => EffectCheckResult::No(format!(
             "more than one charge: {} and {}",
             first.provider_ref, second.provider_ref
         )),
@@ -99,15 +106,22 @@ fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
 
 /// Returns the charges of this record or its order that moved money. `None` if the look-up is not
 /// conclusive.
-fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Observed>> {
+fn charges_that_moved_money<'e>(
+    evidence: &'e Evidence,
+    after: &RecordWithHistory,
+) -> Option<Vec<&'e Observed>> {
     match &evidence.outcome {
         LookupOutcome::Found {
             observed,
             unanswered: None,
             ..
         } => {
-            let ours =
-                |hit: &&Observed| !matches!(hit.owner(&after.detail), ChargeOwner::Another { .. });
+            let ours = |hit: &&Observed| {
+                !matches!(
+                    hit.owning_payment_or_order(&after.detail),
+                    ChargeOwner::Another { .. }
+                )
+            };
             let all: Vec<&Observed> = observed.iter().filter(ours).collect();
             // A charge that is not final makes the look-up inconclusive.
             let open = |hit: &&&Observed| {
@@ -121,7 +135,7 @@ fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Obse
             }
             Some(
                 all.into_iter()
-                    .filter(|hit| hit.class.moved_money())
+                    .filter(|hit| hit.class.has_ever_moved_money())
                     .collect(),
             )
         }
@@ -132,7 +146,7 @@ fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Obse
     }
 }
 
-fn payment(after: &RecordFacts) -> ReadBack {
+fn verify_payment_status_is_final(after: &RecordWithHistory) -> EffectCheckResult {
     let record = &after.detail.record;
     let money = record
         .money
@@ -140,26 +154,32 @@ fn payment(after: &RecordFacts) -> ReadBack {
         .map_or_else(String::new, |money| format!(", {money}"));
     match (&record.payment_status, &record.provider_ref) {
         (Some(PaymentStatus::Succeeded), Some(stored)) => {
-            ReadBack::Yes(format!("payment SUCCEEDED{money}, charge {stored}"))
+            EffectCheckResult::Yes(format!("payment SUCCEEDED{money}, charge {stored}"))
         }
         (Some(PaymentStatus::Succeeded), None) => {
-            ReadBack::No("payment SUCCEEDED, but no charge is stored".to_owned())
+            EffectCheckResult::No("payment SUCCEEDED, but no charge is stored".to_owned())
         }
-        (Some(PaymentStatus::Failed), _) => ReadBack::Yes(format!("payment FAILED{money}")),
-        (Some(PaymentStatus::Unknown), _) => ReadBack::NotKnown("payment is UNKNOWN".to_owned()),
-        (Some(other), _) => ReadBack::No(format!("payment is {other}")),
-        (None, _) => ReadBack::NotKnown("the payment could not be read".to_owned()),
+        (Some(PaymentStatus::Failed), _) => {
+            EffectCheckResult::Yes(format!("payment FAILED{money}"))
+        }
+        (Some(PaymentStatus::Unknown), _) => {
+            EffectCheckResult::NotKnown("payment is UNKNOWN".to_owned())
+        }
+        (Some(other), _) => EffectCheckResult::No(format!("payment is {other}")),
+        (None, _) => EffectCheckResult::NotKnown("the payment could not be read".to_owned()),
     }
 }
 
-fn done(after: &RecordFacts) -> ReadBack {
+fn verify_idempotency_record_done(after: &RecordWithHistory) -> EffectCheckResult {
     match (&after.detail.record.status, after.detail.response_code) {
-        (RecordStatus::Done, Some(code)) => ReadBack::Yes(format!("done, stored response {code}")),
-        (RecordStatus::Done, None) => {
-            ReadBack::NotKnown("done, but the stored response could not be read".to_owned())
+        (RecordStatus::Done, Some(code)) => {
+            EffectCheckResult::Yes(format!("done, stored response {code}"))
         }
+        (RecordStatus::Done, None) => EffectCheckResult::NotKnown(
+            "done, but the stored response could not be read".to_owned(),
+        ),
         (other @ (RecordStatus::Processing | RecordStatus::Unrecognised(_)), _) => {
-            ReadBack::No(format!("record is {other}"))
+            EffectCheckResult::No(format!("record is {other}"))
         }
     }
 }

@@ -3,63 +3,67 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::{ChainRow, Head};
+use super::{AuditChainRow, ChainHeadHash};
 use payments::ids::{LogId, RecordId};
 use payments::time::Instant;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fault {
-    /// Numbers are missing: this one, and those up to the next that is there.
+pub enum HashChainFault {
+    /// Audit log rows are missing, from the reported id up to the next id that exists.
     Missing {
-        /// The last of them.
+        /// The last missing id.
         up_to: LogId,
     },
-    /// There is no row at all, in a log that must have one.
+    /// The audit log is empty, although it must have at least one row.
     Emptied,
-    /// The number does not come after the one before.
+    /// The row's id is not greater than that of the previous row.
     OutOfOrder,
     /// The row does not carry the hash of the row before it.
     Unlinked {
-        /// The row before; `None` for the first.
+        /// The id of the previous row, or `None` if this is the first row.
         before: Option<LogId>,
     },
-    /// Its content does not match its hash.
+    /// The row's content does not match its hash.
     Altered,
 }
 
-/// The first row where the chain breaks, and everything that is wrong with it.
+/// The first audit log row where the hash chain breaks, and everything that is wrong with that row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Broken {
+pub struct HashChainBreak {
     pub id: LogId,
-    pub faults: Vec<Fault>,
+    pub faults: Vec<HashChainFault>,
 }
 
-impl fmt::Display for Broken {
+impl fmt::Display for HashChainBreak {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let message: Vec<String> = self
             .faults
             .iter()
-            .map(|fault| sentence(self.id, fault))
+            .map(|fault| describe_hash_chain_fault(self.id, fault))
             .collect();
         f.write_str(&message.join("; "))
     }
 }
 
-fn sentence(id: LogId, fault: &Fault) -> String {
+fn describe_hash_chain_fault(id: LogId, fault: &HashChainFault) -> String {
     match fault {
-        Fault::Missing { up_to } if *up_to == id => format!("{id} is missing: a row was removed"),
-        Fault::Missing { up_to } => format!("{id} to {up_to} are missing: rows were removed"),
-        Fault::Emptied => format!(
+        HashChainFault::Missing { up_to } if *up_to == id => {
+            format!("{id} is missing: a row was removed")
+        }
+        HashChainFault::Missing { up_to } => {
+            format!("{id} to {up_to} are missing: rows were removed")
+        }
+        HashChainFault::Emptied => format!(
             "{id} is missing: the audit log is empty, although a first row was written when \
              the environment was named"
         ),
-        Fault::OutOfOrder => {
+        HashChainFault::OutOfOrder => {
             format!("{id} is out of sequence: a row was inserted or renumbered")
         }
-        Fault::Unlinked { before: None } => {
+        HashChainFault::Unlinked { before: None } => {
             format!("{id} is not a valid start of the hash chain: it was rewritten")
         }
-        Fault::Unlinked {
+        HashChainFault::Unlinked {
             before: Some(before),
         } => {
             format!(
@@ -67,13 +71,13 @@ fn sentence(id: LogId, fault: &Fault) -> String {
                  moved"
             )
         }
-        Fault::Altered => format!("{id} was altered: its content does not match its hash"),
+        HashChainFault::Altered => format!("{id} was altered: its content does not match its hash"),
     }
 }
 
-/// An intent without an outcome. Its result is not known until it is verified.
+/// An action whose intent is in the audit log without an outcome. Its result is not known until it is verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Open {
+pub struct LoggedActionWithoutOutcome {
     pub id: LogId,
     pub at: Option<Instant>,
     pub action: String,
@@ -83,36 +87,36 @@ pub struct Open {
 
 /// Whether a hash that was saved earlier is still in the audit log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Noted {
+pub enum SavedHashMatch {
     NotAsked,
-    /// It is the hash of this row, or of the empty log for `None`.
+    /// The saved hash is that of this row, or that of the empty log if the value is `None`.
     At(Option<LogId>),
-    /// No row has it, so rows were removed from the end or the log was rewritten.
+    /// No row has the saved hash, so rows were removed from the end or the log was rewritten.
     Missing,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Walked {
+pub struct HashChainVerification {
     pub rows: u64,
     pub last: Option<LogId>,
-    /// The hash the last row carries.
+    /// The hash of the last audit log row.
     pub head: String,
     /// The first break in the chain. Later rows were read but not verified.
-    pub broken: Option<Broken>,
-    /// Whether the saved hash was found.
-    pub noted: Noted,
-    /// Intents without an outcome, oldest first.
-    pub open: Vec<Open>,
+    pub broken: Option<HashChainBreak>,
+    /// Whether the hash that an operator saved earlier was found in the audit log.
+    pub noted: SavedHashMatch,
+    /// The actions whose intent is in the audit log without an outcome, oldest first.
+    pub open: Vec<LoggedActionWithoutOutcome>,
 }
 
-impl Walked {
+impl HashChainVerification {
     /// Treats an empty log as broken, for a database whose setup must have written a row.
     #[must_use]
-    pub fn never_empty(mut self) -> Self {
+    pub fn treat_empty_as_broken(mut self) -> Self {
         if self.rows == 0 {
-            self.broken = Some(Broken {
+            self.broken = Some(HashChainBreak {
                 id: LogId(1),
-                faults: vec![Fault::Emptied],
+                faults: vec![HashChainFault::Emptied],
             });
         }
         self
@@ -120,30 +124,30 @@ impl Walked {
 
     /// Whether the chain shows no altered, removed, inserted or moved row.
     pub fn is_intact(&self) -> bool {
-        self.broken.is_none() && self.noted != Noted::Missing
+        self.broken.is_none() && self.noted != SavedHashMatch::Missing
     }
 }
 
-/// A verification in progress.
+/// The state of a verification of the audit log's hash chain while its rows are read.
 #[derive(Debug, Clone)]
-pub struct Walk {
-    noted: Option<Head>,
-    seen: Noted,
+pub struct HashChainVerifier {
+    noted: Option<ChainHeadHash>,
+    seen: SavedHashMatch,
     rows: u64,
     last: Option<LogId>,
     head: String,
-    broken: Option<Broken>,
-    open: BTreeMap<LogId, Open>,
+    broken: Option<HashChainBreak>,
+    open: BTreeMap<LogId, LoggedActionWithoutOutcome>,
 }
 
-impl Walk {
+impl HashChainVerifier {
     /// Starts at the beginning of a log. `noted` is a saved hash that has to occur in it.
-    pub fn new(noted: Option<Head>) -> Self {
-        let start = Head::start();
+    pub fn new(noted: Option<ChainHeadHash>) -> Self {
+        let start = ChainHeadHash::empty_log_hash();
         let seen = match &noted {
-            None => Noted::NotAsked,
-            Some(head) if *head == start => Noted::At(None),
-            Some(_) => Noted::Missing,
+            None => SavedHashMatch::NotAsked,
+            Some(head) if *head == start => SavedHashMatch::At(None),
+            Some(_) => SavedHashMatch::Missing,
         };
         let head = start.as_str().to_owned();
         Self {
@@ -157,9 +161,9 @@ impl Walk {
         }
     }
 
-    pub fn step(&mut self, row: &ChainRow) {
+    pub fn verify_next_row(&mut self, row: &AuditChainRow) {
         if self.broken.is_none() {
-            self.broken = self.judge(row);
+            self.broken = self.find_chain_break(row);
         }
         self.rows = self.rows.saturating_add(1);
         self.last = Some(row.id);
@@ -170,17 +174,17 @@ impl Walk {
             .as_ref()
             .is_some_and(|noted| noted.as_str() == self.head)
         {
-            self.seen = Noted::At(Some(row.id));
+            self.seen = SavedHashMatch::At(Some(row.id));
         }
         if row.is_intent() {
-            self.open.insert(row.id, open(row));
+            self.open.insert(row.id, logged_action_from_row(row));
         } else if let Some(intent) = row.intent {
             self.open.remove(&intent);
         }
     }
 
-    pub fn finish(self) -> Walked {
-        Walked {
+    pub fn finish(self) -> HashChainVerification {
+        HashChainVerification {
             rows: self.rows,
             last: self.last,
             head: self.head,
@@ -190,39 +194,39 @@ impl Walk {
         }
     }
 
-    fn judge(&self, row: &ChainRow) -> Option<Broken> {
+    fn find_chain_break(&self, row: &AuditChainRow) -> Option<HashChainBreak> {
         let due = LogId(self.last.map_or(0, |last| last.0).saturating_add(1));
         if row.id > due {
             let up_to = LogId(row.id.0.saturating_sub(1));
-            return Some(Broken {
+            return Some(HashChainBreak {
                 id: due,
-                faults: vec![Fault::Missing { up_to }],
+                faults: vec![HashChainFault::Missing { up_to }],
             });
         }
         let mut faults = Vec::new();
         if row.id < due {
-            faults.push(Fault::OutOfOrder);
+            faults.push(HashChainFault::OutOfOrder);
         }
         if row.prev_hash.as_deref() != Some(self.head.as_str()) {
-            faults.push(Fault::Unlinked { before: self.last });
+            faults.push(HashChainFault::Unlinked { before: self.last });
         }
-        if row.hash.is_none() || row.computed() != row.hash {
-            faults.push(Fault::Altered);
+        if row.hash.is_none() || row.compute_hash() != row.hash {
+            faults.push(HashChainFault::Altered);
         }
         if faults.is_empty() {
             None
         } else {
-            Some(Broken { id: row.id, faults })
+            Some(HashChainBreak { id: row.id, faults })
         }
     }
 }
 
-fn open(row: &ChainRow) -> Open {
-    Open {
+fn logged_action_from_row(row: &AuditChainRow) -> LoggedActionWithoutOutcome {
+    LoggedActionWithoutOutcome {
         id: row.id,
         at: row.at,
         action: row.action.clone().unwrap_or_default(),
-        target: row.target(),
+        target: row.target_record_id(),
         operator: row.operator.clone().unwrap_or_default(),
     }
 }

@@ -1,38 +1,43 @@
 //! Arms a plan or requests approval for it. Both repeat every check on freshly read facts, and
 //! consume the plan.
 
-use super::super::action::{Change, ConfirmLevel};
-use super::super::approval::request::{ApprovalRequest, ApprovalState, Need};
+use super::super::action::{Change, ConfirmationLevel};
+use super::super::approval::request::{ApprovalNeed, ApprovalRequest, ApprovalState};
 use super::super::approval::{ApprovalAction, withdraw_retry_request};
-use super::super::record_facts::RecordFacts;
-use super::{Armed, Command, OperatorInput, Plan, Refused, check_binding, draw};
+use super::super::record_facts::RecordWithHistory;
+use super::{
+    Armed, Command, OperatorInput, Plan, StepRefusal, check_mapping_and_order_unchanged, make_plan,
+};
 use payments::ids::{Attempt, Holder};
 use payments::policy::Context;
 use payments::record::Record;
 use payments::time::{self, Now};
 
 /// The advice when a plan is no longer valid.
-const AGAIN: &str = "Nothing was sent. Make a new plan.";
+const NEW_PLAN_ADVICE: &str = "Nothing was sent. Make a new plan.";
 
 impl Plan {
-    /// Checks everything on facts re-read just now. The plan is used up either way.
-    pub fn arm(
+    /// Runs every safety check against the freshly read idempotency record, and returns the change that may be
+    /// executed. The plan is consumed whether or not the checks pass.
+    pub fn authorise(
         self,
-        facts: &RecordFacts,
+        facts: &RecordWithHistory,
         input: &OperatorInput,
         context: &Context,
         now: Now,
-    ) -> Result<Armed, Refused> {
-        let request = self.approved(facts, input, context)?;
-        self.still_true(facts, context, now)?;
-        self.accepts_reason(input, &context.policy)?;
-        if self.change.ladder() == ConfirmLevel::Phrase && !self.phrase.is(&input.phrase) {
-            return Err(Refused::new(
+    ) -> Result<Armed, StepRefusal> {
+        let request = self.require_approval(facts, input, context)?;
+        self.check_still_valid(facts, context, now)?;
+        self.check_reason_and_ticket(input, &context.policy)?;
+        if self.change.required_confirmation() == ConfirmationLevel::Phrase
+            && !self.phrase.matches_input(&input.phrase)
+        {
+            return Err(StepRefusal::new(
                 "The confirmation phrase does not match.",
                 "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
-        let mut order = self.order(input, context);
+        let mut order = self.build_database_command(input, context);
         order.approval = request.map(|request| request.number);
         let glass = request.is_some_and(|request| request.state == ApprovalState::Waiting);
         order.incident = glass.then(|| input.incident.trim().to_owned());
@@ -43,23 +48,23 @@ impl Plan {
         })
     }
 
-    /// Requests approval for this plan. Runs every check of [`Plan::arm`] except those of the
+    /// Requests approval for this plan. Runs every check of [`Plan::authorise`] except those of the
     /// approval and the phrase.
-    pub fn ask(
+    pub fn request_approval(
         self,
-        facts: &RecordFacts,
+        facts: &RecordWithHistory,
         input: &OperatorInput,
         context: &Context,
         now: Now,
-    ) -> Result<ApprovalAction, Refused> {
-        if self.need == Need::No {
-            return Err(Refused::new(
+    ) -> Result<ApprovalAction, StepRefusal> {
+        if self.need == ApprovalNeed::No {
+            return Err(StepRefusal::new(
                 "This plan needs no approval.",
                 "Continue without requesting it.",
             ));
         }
-        if let Some(waits) = self.approval(facts, context) {
-            return Err(Refused::new(
+        if let Some(waits) = self.own_approval_request(facts, context) {
+            return Err(StepRefusal::new(
                 format!(
                     "Request {} for this plan is already {}.",
                     waits.number,
@@ -68,40 +73,43 @@ impl Plan {
                 "Wait for the approver, carry out the approved plan, or withdraw the request.",
             ));
         }
-        self.still_true(facts, context, now)?;
-        self.accepts_reason(input, &context.policy)?;
-        let (for_action, plan) = (Some(self.change.as_str()), Some(Box::new(self.stored())));
+        self.check_still_valid(facts, context, now)?;
+        self.check_reason_and_ticket(input, &context.policy)?;
+        let (for_action, plan) = (
+            Some(self.change.as_str()),
+            Some(Box::new(self.to_stored_plan())),
+        );
         Ok(ApprovalAction::new(Command {
             action: "ask",
             for_action,
             plan,
-            ..self.order(input, context)
+            ..self.build_database_command(input, context)
         }))
     }
 
-    /// Withdraws a retry request. Runs every check of [`Plan::arm`] except that of the phrase,
+    /// Withdraws a retry request. Runs every check of [`Plan::authorise`] except that of the phrase,
     /// which a withdrawal does not have.
-    pub fn take_back(
+    pub fn into_retry_withdrawal(
         self,
-        facts: &RecordFacts,
+        facts: &RecordWithHistory,
         input: &OperatorInput,
         context: &Context,
         now: Now,
-    ) -> Result<ApprovalAction, Refused> {
+    ) -> Result<ApprovalAction, StepRefusal> {
         let Change::Withdraw { resume } = &self.change else {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "This plan is not a withdrawal.",
                 "Nothing was sent. Make a new plan.",
             ));
         };
-        self.still_true(facts, context, now)?;
-        self.accepts_reason(input, &context.policy)?;
+        self.check_still_valid(facts, context, now)?;
+        self.check_reason_and_ticket(input, &context.policy)?;
         let resume = facts
             .resumes
             .iter()
             .find(|seen| seen.number == *resume)
             .ok_or_else(|| {
-                Refused::new(
+                StepRefusal::new(
                     format!("{resume} is no longer listed."),
                     "Nothing was sent. Check the record again.",
                 )
@@ -111,17 +119,17 @@ impl Plan {
 
     /// Returns the approval of this plan if it needs one, or the waiting request if break-glass
     /// applies.
-    fn approved<'f>(
+    fn require_approval<'f>(
         &self,
-        facts: &'f RecordFacts,
+        facts: &'f RecordWithHistory,
         input: &OperatorInput,
         context: &Context,
-    ) -> Result<Option<&'f ApprovalRequest>, Refused> {
-        let Need::Yes(why) = &self.need else {
+    ) -> Result<Option<&'f ApprovalRequest>, StepRefusal> {
+        let ApprovalNeed::Yes(why) = &self.need else {
             return Ok(None);
         };
-        let Some(request) = self.approval(facts, context) else {
-            return Err(Refused::new(
+        let Some(request) = self.own_approval_request(facts, context) else {
+            return Err(StepRefusal::new(
                 format!("{why} Nobody has approved this plan."),
                 "Nothing was sent. Ask for approval.",
             ));
@@ -136,29 +144,37 @@ impl Plan {
             Some(opens) if facts.at >= opens && !input.incident.trim().is_empty() => {
                 Ok(Some(request))
             }
-            Some(opens) => Err(Refused::new(
+            Some(opens) => Err(StepRefusal::new(
                 format!("{} is waiting for approval.", request.number),
                 format!(
                     "Wait. From {} you can continue without approval by giving an incident \
                      id.",
-                    time::dated(opens, facts.at)
+                    time::format_time_dated_unless_today(opens, facts.at)
                 ),
             )),
-            None => Err(Refused::new(
+            None => Err(StepRefusal::new(
                 format!("{} is waiting for approval.", request.number),
                 "Wait for the approver.",
             )),
         }
     }
 
-    /// Checks on freshly read facts that the plan is still valid.
-    fn still_true(&self, facts: &RecordFacts, context: &Context, now: Now) -> Result<(), Refused> {
+    /// Checks against the freshly read idempotency record that the plan is still valid.
+    fn check_still_valid(
+        &self,
+        facts: &RecordWithHistory,
+        context: &Context,
+        now: Now,
+    ) -> Result<(), StepRefusal> {
         if now.0 > self.expires_at || now.0 < self.made_at {
-            return Err(Refused::new(super::EXPIRED, AGAIN));
+            return Err(StepRefusal::new(
+                super::PLAN_EXPIRED_MESSAGE,
+                NEW_PLAN_ADVICE,
+            ));
         }
         match &facts.environment {
             Some(name) if *name != context.environment.name => {
-                return Err(Refused::new(
+                return Err(StepRefusal::new(
                     format!(
                         "The database's environment is {name}, but unstuck is configured for \
                          {}.",
@@ -168,7 +184,7 @@ impl Plan {
                 ));
             }
             None if self.change != Change::LookUp => {
-                return Err(Refused::new(
+                return Err(StepRefusal::new(
                     "The schema `unstuck` is not installed in this database, so there is no \
                      audit log to write to.",
                     "Run unstuck install --print to see the install script.",
@@ -177,25 +193,30 @@ impl Plan {
             Some(_) | None => {}
         }
         let seen = &facts.detail.record;
-        if seen.target() != self.record.target() {
-            return Err(Refused::new(
+        if seen.id_and_version() != self.record.id_and_version() {
+            return Err(StepRefusal::new(
                 format!(
                     "The record changed after the plan was made ({} -> {}): {}.",
-                    self.record.version.short(),
-                    seen.version.short(),
-                    difference(&self.record, seen)
+                    self.record.version.short_version_hash(),
+                    seen.version.short_version_hash(),
+                    describe_record_changes(&self.record, seen)
                 ),
-                AGAIN,
+                NEW_PLAN_ADVICE,
             ));
         }
         if self.mapping.is_some() {
-            check_binding(self.mapping(), &self.promises, &facts.detail.terms, AGAIN)?;
+            check_mapping_and_order_unchanged(
+                self.installed_functions_hash(),
+                &self.promises,
+                &facts.detail.terms,
+                NEW_PLAN_ADVICE,
+            )?;
         }
-        let again = draw(self.request, facts, context, now)?;
+        let again = make_plan(self.request, facts, context, now)?;
         if again.change != self.change || again.hash != self.hash {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "The facts that the plan relies on have changed.",
-                AGAIN,
+                NEW_PLAN_ADVICE,
             ));
         }
         Ok(())
@@ -203,7 +224,7 @@ impl Plan {
 }
 
 /// Describes the difference between two versions of a record.
-fn difference(before: &Record, after: &Record) -> String {
+fn describe_record_changes(before: &Record, after: &Record) -> String {
     let mut changes = Vec::new();
     if before.status != after.status {
         changes.push(format!("record {} -> {}", before.status, after.status));

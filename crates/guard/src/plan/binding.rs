@@ -1,25 +1,25 @@
 //! Binds a plan to its mapping and to the order that it writes.
 
-use super::{Refused, written_order};
-use crate::action::{Change, ConfirmLevel};
+use super::{StepRefusal, expected_order_version};
+use crate::action::{Change, ConfirmationLevel};
 use crate::plan_line::PlanLine;
-use payments::terms::{MappingVersion, OperationTerms};
+use payments::terms::{PaymentMappingDetails, TableMappingVersion};
 
-/// Returns the mapping that a change is bound to. Notes, look-ups and withdrawals write none of the
-/// team's rows, so they have none.
-pub(super) fn mapping_of<'t>(
+/// Returns the version of the table mapping that a change is bound to. Notes, provider look-ups and withdrawals write
+/// none of the team's rows, so they have none.
+pub(super) fn mapping_version_for_change<'t>(
     change: &Change,
-    terms: &'t OperationTerms,
-) -> Option<&'t MappingVersion> {
+    terms: &'t PaymentMappingDetails,
+) -> Option<&'t TableMappingVersion> {
     terms
         .mapping
         .as_ref()
-        .filter(|_| change.ladder() == ConfirmLevel::Phrase)
+        .filter(|_| change.required_confirmation() == ConfirmationLevel::Phrase)
 }
 
-/// Returns the parts of a plan's hash that cover its mapping and its order. The texts must not change.
-pub(crate) fn binding_parts(
-    mapping: Option<&MappingVersion>,
+/// Returns the inputs of a plan's hash that cover the table mapping and the customer order. The texts must not change.
+pub(crate) fn mapping_and_order_hash_parts(
+    mapping: Option<&TableMappingVersion>,
     promises: &[PlanLine],
 ) -> Vec<String> {
     let mapping = mapping.into_iter().flat_map(|mapping| {
@@ -28,29 +28,30 @@ pub(crate) fn binding_parts(
             format!("settings {}", mapping.settings),
         ]
     });
-    let order = written_order(promises).map(|version| format!("order at version {version}"));
+    let order =
+        expected_order_version(promises).map(|version| format!("order at version {version}"));
     mapping.chain(order).collect()
 }
 
-/// Refuses a plan whose mapping or order is no longer the one that it was made for.
-pub(crate) fn check_binding(
+/// Refuses a plan if the table mapping or the customer order has changed since the plan was made.
+pub(crate) fn check_mapping_and_order_unchanged(
     installed: Option<&str>,
     promises: &[PlanLine],
-    now: &OperationTerms,
+    now: &PaymentMappingDetails,
     way_out: &str,
-) -> Result<(), Refused> {
+) -> Result<(), StepRefusal> {
     let order = now.rows.order.as_ref();
     let why = match (installed, now.mapping.as_ref()) {
         (None, Some(_)) => "The plan was made by an earlier release, and does not say which [finish] it was made for.".to_owned(),
         (Some(planned), Some(mapping)) if planned != mapping.installed => {
             "The mapping or its [finish] changed after the plan was made.".to_owned()
         }
-        _ => match written_order(promises).zip(order) {
+        _ => match expected_order_version(promises).zip(order) {
             Some((planned, order)) if Some(planned) != order.version.as_ref() => {
-                format!("The order changed after the plan was made (it is {}).", order.label())
+                format!("The order changed after the plan was made (it is {}).", order.status_label())
             }
             Some(_) | None => return Ok(()),
         },
     };
-    Err(Refused::new(why, way_out))
+    Err(StepRefusal::new(why, way_out))
 }

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use super::expect::Expect;
-use super::{OperatorInput, Plan, promised_command, written_order};
-use crate::action::{Basis, Change};
+use super::expect::ExpectedPaymentValues;
+use super::{OperatorInput, Plan, expected_order_version, planned_external_command};
+use crate::action::{Change, ChargeOrNoChargeProof};
 use crate::approval::StoredPlan;
 use payments::application::CommandLine;
 use payments::ids::{
@@ -33,7 +33,7 @@ pub struct Command {
     /// The maximum age of that look-up, in seconds.
     pub max_evidence_age_s: u64,
     /// The values that the payment and the charge must have.
-    pub expect: Expect,
+    pub expect: ExpectedPaymentValues,
     /// The provider's reason, for a failed payment.
     pub failure_reason: Option<String>,
     pub approval: Option<ApprovalId>,
@@ -91,7 +91,7 @@ impl Command {
             ticket: String::new(),
             evidence_id: None,
             max_evidence_age_s: context.policy.evidence_freshness.0,
-            expect: Expect::default(),
+            expect: ExpectedPaymentValues::default(),
             failure_reason: None,
             approval: None,
             incident: None,
@@ -112,7 +112,7 @@ impl Command {
         }
     }
 
-    pub fn id(&self) -> RecordId {
+    pub fn record_id(&self) -> RecordId {
         RecordId {
             scope: self.scope.clone(),
             key: self.key.clone(),
@@ -121,8 +121,12 @@ impl Command {
 }
 
 impl Plan {
-    pub(super) fn order(&self, input: &OperatorInput, context: &Context) -> Command {
-        let (expect, failure_reason) = self.expected();
+    pub(super) fn build_database_command(
+        &self,
+        input: &OperatorInput,
+        context: &Context,
+    ) -> Command {
+        let (expect, failure_reason) = self.expected_payment_values();
         let mut order = Command {
             version: self.record.version.clone(),
             attempt: self.attempt,
@@ -130,7 +134,7 @@ impl Plan {
             ticket: input.ticket.trim().to_owned(),
             expect,
             failure_reason,
-            command: promised_command(&self.promises).cloned(),
+            command: planned_external_command(&self.promises).cloned(),
             mapping: self.mapping.clone(),
             owner: Some(input.owner.trim().to_owned()).filter(|owner| !owner.is_empty()),
             ..Command::new(
@@ -140,9 +144,9 @@ impl Plan {
                 context,
             )
         };
-        match self.change.claim().map(|claim| claim.basis) {
-            Some(Basis::Charge(evidence, _)) => order.evidence_id = Some(evidence),
-            Some(Basis::NoCharge(proof, terms)) => {
+        match self.change.payment_with_evidence().map(|claim| claim.basis) {
+            Some(ChargeOrNoChargeProof::Charge(evidence, _)) => order.evidence_id = Some(evidence),
+            Some(ChargeOrNoChargeProof::NoCharge(proof, terms)) => {
                 order.evidence_id = Some(proof.latest);
                 order.proof_id = Some(proof.first);
                 order.key_retention_s = Some(terms.retention.0);
@@ -154,7 +158,7 @@ impl Plan {
         if let Change::Hold { length } = self.change {
             order.hold_seconds = Some(length.0);
             order.key_retention_s = context
-                .terms_of(&self.record)
+                .provider_guarantees_for_record(&self.record)
                 .key_retention
                 .map(|kept| kept.0);
             order.key_margin_s = Some(context.policy.key_margin.0);
@@ -164,20 +168,20 @@ impl Plan {
 
     /// Returns the values that the payment and the charge must have, and the failure reason to
     /// store.
-    pub(super) fn expected(&self) -> (Expect, Option<String>) {
-        let Some(claim) = self.change.claim() else {
-            return (Expect::default(), None);
+    pub(super) fn expected_payment_values(&self) -> (ExpectedPaymentValues, Option<String>) {
+        let Some(claim) = self.change.payment_with_evidence() else {
+            return (ExpectedPaymentValues::default(), None);
         };
         let money = claim.money.or(self.record.money.as_ref());
-        let expect = Expect {
+        let expect = ExpectedPaymentValues {
             payment_id: claim.payment.cloned(),
             order_id: self
                 .record
                 .order
                 .clone()
                 .filter(|_| claim.payment.is_none()),
-            order_version: written_order(&self.promises).cloned(),
-            provider_ref: self.change.charge().cloned(),
+            order_version: expected_order_version(&self.promises).cloned(),
+            provider_ref: self.change.charge_id().cloned(),
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),
         };

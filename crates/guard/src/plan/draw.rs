@@ -1,15 +1,16 @@
 //! Makes a plan from a request and a freshly read record.
 
-use super::super::action::{Change, KeyTerms, Proof, Request};
+use super::super::action::{Change, NoChargeProof, ProviderKeyLimits, Request};
 use super::super::approval::request::approval_needed;
 use super::super::plan_line::PlanLine;
-use super::super::record_facts::RecordFacts;
-use super::binding::{binding_parts, mapping_of};
+use super::super::record_facts::RecordWithHistory;
+use super::binding::{mapping_and_order_hash_parts, mapping_version_for_change};
 use super::{
-    Phrase, Plan, Refused, command_part, finished, finished_uncharged, hash_of, promised_command,
+    ConfirmationPhrase, Plan, StepRefusal, external_command_hash_input, hash_plan_parts,
+    plan_lines_to_fail_uncharged, plan_lines_to_record_charge, planned_external_command,
 };
-use crate::plan::expect::Wording;
-use payments::application::Instruction;
+use crate::plan::expect::PlanAssumptions;
+use payments::application::FinishViaAppInstruction;
 use payments::environment::EnvironmentKind;
 use payments::evidence::Mode;
 use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
@@ -18,33 +19,40 @@ use payments::payment::PaymentStatus;
 use payments::policy::Context;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{self, Decision, Step};
-use payments::terms::{HoldKind, PaymentRow};
+use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
 use payments::time::{self, Instant, Now};
 
 /// The format of a plan's hash, named after the release that introduced it. It does not follow the
 /// program's version, because saved plans and approvals hold these hashes across an upgrade.
-const HASH_FORMAT: &str = "0.2.0";
+const PLAN_HASH_FORMAT_VERSION: &str = "0.2.0";
 
-/// Returns the recovery table's decision about a record for the current operator.
-pub fn step_of(record_facts: &RecordFacts, context: &Context) -> Decision {
-    step_for(record_facts, context, &context.holder(), record_facts.at)
+/// Returns the recovery step that the recovery rules choose for an idempotency record, with the current operator as
+/// lease holder.
+pub fn current_recovery_decision(record_facts: &RecordWithHistory, context: &Context) -> Decision {
+    decide_recovery_for_lease_holder(
+        record_facts,
+        context,
+        &context.operator_as_lease_holder(),
+        record_facts.at,
+    )
 }
 
-/// The same, for `holder` at `now` by the database's clock.
-pub fn step_for(
-    record_facts: &RecordFacts,
+/// Returns the recovery step that the recovery rules choose for an idempotency record, for the lease holder `holder` at
+/// `now` by the database's clock.
+pub fn decide_recovery_for_lease_holder(
+    record_facts: &RecordWithHistory,
     context: &Context,
     holder: &Holder,
     now: Instant,
 ) -> Decision {
     let (terms, policy) = (
-        context.terms_of(&record_facts.detail.record),
+        context.provider_guarantees_for_record(&record_facts.detail.record),
         &context.policy,
     );
     recovery::next_step(
         &record_facts.detail,
         &record_facts.evidence,
-        &record_facts.reported(),
+        &record_facts.reported_charge_changes(),
         holder,
         policy,
         &terms,
@@ -52,42 +60,43 @@ pub fn step_for(
     )
 }
 
-/// Returns the change that a resume by `holder` would make, based on this operator's own look-up,
-/// and the id of that look-up.
-pub(crate) fn change_for(
-    record_facts: &RecordFacts,
+/// Returns the change that a resume by the lease holder `holder` would make, based on this operator's own provider
+/// look-up, and the id of that look-up.
+pub(crate) fn resume_change_for_lease_holder(
+    record_facts: &RecordWithHistory,
     context: &Context,
     holder: &Holder,
-) -> Result<(Change, EvidenceId), Refused> {
-    let (change, _) = resume(record_facts, context, holder)?;
+) -> Result<(Change, EvidenceId), StepRefusal> {
+    let (change, _) = plan_resume(record_facts, context, holder)?;
     let evidence = record_facts
-        .newest_evidence()
+        .newest_provider_look_up()
         .and_then(|evidence| evidence.id);
-    let evidence = evidence
-        .ok_or_else(|| Refused::new("Your look-up is not stored.", "Look the payment up again."))?;
+    let evidence = evidence.ok_or_else(|| {
+        StepRefusal::new("Your look-up is not stored.", "Look the payment up again.")
+    })?;
     Ok((change, evidence))
 }
 
-/// Draws up a plan for a request, or says why there is none.
-pub fn draw(
+/// Makes a plan for the action that an operator requested, or returns the reason why that action is refused.
+pub fn make_plan(
     request: Request,
-    record_facts: &RecordFacts,
+    record_facts: &RecordWithHistory,
     context: &Context,
     now: Now,
-) -> Result<Plan, Refused> {
+) -> Result<Plan, StepRefusal> {
     let (change, promises) = match request {
-        Request::LookUp => look_up(record_facts)?,
-        Request::Resume => resume(record_facts, context, &context.holder())?,
-        Request::Hold => hold(record_facts, context)?,
-        Request::Release => release(record_facts)?,
-        Request::Withdraw => withdraw(record_facts)?,
+        Request::LookUp => plan_provider_look_up(record_facts)?,
+        Request::Resume => plan_resume(record_facts, context, &context.operator_as_lease_holder())?,
+        Request::Hold => plan_hold(record_facts, context)?,
+        Request::Release => plan_hold_release(record_facts)?,
+        Request::Withdraw => plan_resume_request_withdrawal(record_facts)?,
         Request::Note => (
             Change::Note,
-            vec![written("note", &Change::Note, record_facts)],
+            vec![audit_log_plan_line("note", &Change::Note, record_facts)],
         ),
         Request::Escalate => (
             Change::Escalate,
-            vec![written(
+            vec![audit_log_plan_line(
                 "new owner and the note",
                 &Change::Escalate,
                 record_facts,
@@ -95,7 +104,7 @@ pub fn draw(
         ),
     };
     let record = record_facts.detail.record.clone();
-    let latest = record_facts.newest_evidence();
+    let latest = record_facts.newest_provider_look_up();
     // The database checks the first seven parts against the command, and the change's own parts
     // come last. The hash covers the result of the look-up and not its id, so a repeated look-up
     // with the same result gives the same plan.
@@ -110,18 +119,18 @@ pub fn draw(
         context.environment.name.clone(),
         context.operator.to_string(),
         context.role.clone(),
-        HASH_FORMAT.to_owned(),
-        latest.map_or_else(|| "no look-up".to_owned(), reported),
+        PLAN_HASH_FORMAT_VERSION.to_owned(),
+        latest.map_or_else(|| "no look-up".to_owned(), provider_look_up_hash_input),
     ];
-    hashed.extend(order_part(&record));
-    let mapping = mapping_of(&change, &record_facts.detail.terms);
-    hashed.extend(binding_parts(mapping, &promises));
-    hashed.extend(command_part(&promises));
-    hashed.extend(change.parts());
-    let hash = hash_of(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
+    hashed.extend(order_id_hash_input(&record));
+    let mapping = mapping_version_for_change(&change, &record_facts.detail.terms);
+    hashed.extend(mapping_and_order_hash_parts(mapping, &promises));
+    hashed.extend(external_command_hash_input(&promises));
+    hashed.extend(change.plan_hash_inputs());
+    let hash = hash_plan_parts(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
     let need = approval_needed(&change, record_facts, &context.environment, &context.policy);
-    let phrase = Phrase::new(&context.environment, &record, &hash);
-    let wording = wording(&change, &promises, record_facts);
+    let phrase = ConfirmationPhrase::new(&context.environment, &record, &hash);
+    let wording = describe_assumptions(&change, &promises, record_facts);
     Ok(Plan {
         request,
         change,
@@ -140,13 +149,14 @@ pub fn draw(
     })
 }
 
-/// The order of an operation without a payment row. A person or the provider may have named it, so the version does not cover it.
-pub(crate) fn order_part(record: &Record) -> Option<String> {
+/// Returns the part of a plan's hash that covers the order of an operation without a payment row. A person or the
+/// provider may have named that order, so the record's version does not cover it.
+pub(crate) fn order_id_hash_input(record: &Record) -> Option<String> {
     let order = record.order.as_ref().filter(|_| record.payment.is_none())?;
     Some(format!("order {order}"))
 }
 
-fn written(what: &str, change: &Change, record_facts: &RecordFacts) -> PlanLine {
+fn audit_log_plan_line(what: &str, change: &Change, record_facts: &RecordWithHistory) -> PlanLine {
     PlanLine::Written {
         what: what.to_owned(),
         action: change.as_str().to_owned(),
@@ -154,15 +164,15 @@ fn written(what: &str, change: &Change, record_facts: &RecordFacts) -> PlanLine 
     }
 }
 
-type Drawn = Result<(Change, Vec<PlanLine>), Refused>;
+type PlannedChange = Result<(Change, Vec<PlanLine>), StepRefusal>;
 
-/// Returns the result of a look-up as it goes into a plan's hash, without details that vary between
-/// equal results. The texts must not change.
-pub(super) fn reported(evidence: &Evidence) -> String {
+/// Returns the result of a provider look-up as it goes into a plan's hash, without details that vary between equal
+/// results. The texts must not change.
+pub(super) fn provider_look_up_hash_input(evidence: &Evidence) -> String {
     match &evidence.outcome {
         LookupOutcome::Found { .. } => {
             let mut charges: Vec<String> = evidence
-                .deciding_charges()
+                .charges_for_recovery_decision()
                 .into_iter()
                 .map(|hit| {
                     let sum = |minor: Option<i64>| {
@@ -191,9 +201,9 @@ pub(super) fn reported(evidence: &Evidence) -> String {
     }
 }
 
-fn look_up(record_facts: &RecordFacts) -> Drawn {
+fn plan_provider_look_up(record_facts: &RecordWithHistory) -> PlannedChange {
     let Some(provider) = &record_facts.detail.record.provider else {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "The provider of this payment is not known.",
             "Set it in unstuck.toml (see docs/your-provider.md), or escalate the record.",
         ));
@@ -213,50 +223,55 @@ fn look_up(record_facts: &RecordFacts) -> Drawn {
     Ok((Change::LookUp, promises))
 }
 
-/// Refuses while a retry request or decision is unclaimed, because a recoverer may claim it at any
-/// moment.
-fn no_open_retry_request(record_facts: &RecordFacts) -> Result<(), Refused> {
+/// Refuses the plan while a retry request or resume decision is unclaimed, because the service's recoverer may claim it
+/// at any moment.
+fn check_no_unclaimed_resume_request(record_facts: &RecordWithHistory) -> Result<(), StepRefusal> {
     let Some(resume) = record_facts
-        .requested_retry()
-        .filter(|resume| resume.state.is_untaken())
+        .open_resume_request()
+        .filter(|resume| resume.state.is_unclaimed())
     else {
         return Ok(());
     };
     if !resume.is_retry() {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "Decision {} is waiting for your service to {}.",
                 resume.number,
-                resume.task()
+                resume.service_task_text()
             ),
             format!(
                 "Wait until {}, or withdraw the decision first.",
-                time::dated(resume.not_after, record_facts.at)
+                time::format_time_dated_unless_today(resume.not_after, record_facts.at)
             ),
         ));
     }
-    Err(Refused::new(
+    Err(StepRefusal::new(
         format!(
             "The record was released for retry at {} ({}), so the recoverer may be charging.",
-            time::dated(resume.at, record_facts.at),
+            time::format_time_dated_unless_today(resume.at, record_facts.at),
             resume.number
         ),
         format!(
             "Wait until {}, or withdraw the retry request first.",
-            time::dated(resume.not_after, record_facts.at)
+            time::format_time_dated_unless_today(resume.not_after, record_facts.at)
         ),
     ))
 }
 
-fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
-    no_open_retry_request(record_facts)?;
+fn plan_resume(
+    record_facts: &RecordWithHistory,
+    context: &Context,
+    holder: &Holder,
+) -> PlannedChange {
+    check_no_unclaimed_resume_request(record_facts)?;
     let record = &record_facts.detail.record;
     let terms = &record_facts.detail.terms;
-    let step = step_for(record_facts, context, holder, record_facts.at).step;
+    let step =
+        decide_recovery_for_lease_holder(record_facts, context, holder, record_facts.at).step;
     let is_decline_without_row =
-        matches!(step, Step::FinishAsFailed { .. }) && terms.fails_without_payment();
+        matches!(step, Step::FinishAsFailed { .. }) && terms.fails_without_payment_row();
     let payment = || match (&record.payment, terms.payment_row) {
-        (None, PaymentRow::First) if !is_decline_without_row => Err(Refused::new(
+        (None, PaymentRowInsertTiming::First) if !is_decline_without_row => Err(StepRefusal::new(
             "The payment of this record is not known.",
             "Escalate the record.",
         )),
@@ -265,25 +280,25 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
     // Builds the lines that finish the payment with a charge. `what` is shown before the charge's
     // id.
     let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
-        let (evidence, asked_at) = own_look_up(record_facts, context)?;
+        let (evidence, asked_at) = require_look_up_by_this_operator(record_facts, context)?;
         let reported = format!(
             "look-up at {} found {what}",
-            time::dated(asked_at, record_facts.at)
+            time::format_time_dated_unless_today(asked_at, record_facts.at)
         );
         let found = PlanLine::NoCharge {
             provider_ref: charge.provider_ref.clone(),
             reported,
         };
-        Ok::<_, Refused>((
+        Ok::<_, StepRefusal>((
             evidence,
             payment()?,
-            finished(
+            plan_lines_to_record_charge(
                 record,
                 terms,
                 found,
                 status,
                 &charge.provider_ref,
-                record_facts.newest_decision(),
+                record_facts.newest_resume_request_id(),
             ),
         ))
     };
@@ -296,7 +311,7 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             .detail
             .terms
             .staging_charges
-            .is_test()
+            .is_test_only()
             .then_some(Mode::Live)
     };
     match step {
@@ -307,9 +322,9 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
         {
             let why = format!(
                 "The provider responded in the wrong mode (test or live) for {}.",
-                context.environment.badge()
+                context.environment.banner_text()
             );
-            Err(Refused::new(
+            Err(StepRefusal::new(
                 why,
                 "Production needs a live key, and other environments need a test key. Check \
                  the API key and `kind`. For a copy of production, see staging_charges in [finish].",
@@ -319,18 +334,19 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             let money = charge.money();
             let what = format!("{} {money} as", charge.class.as_str());
             let (evidence, payment, mut promises) = ends(&charge, &what, PaymentStatus::Succeeded)?;
-            let instruction = Instruction::to_record(&record_facts.detail, &charge);
+            let instruction =
+                FinishViaAppInstruction::for_recording_charge(&record_facts.detail, &charge);
             if let Some(step) = instruction
                 .as_ref()
                 .filter(|step| step.not_runnable.is_some())
             {
-                return Err(Refused::new(
-                    step.text(),
+                return Err(StepRefusal::new(
+                    step.full_text(),
                     "Record the payment in your application, or correct the command.",
                 ));
             }
             if let Some(command) = instruction.and_then(|instruction| instruction.command) {
-                let newest = record_facts.newest_decision();
+                let newest = record_facts.newest_resume_request_id();
                 promises.push(PlanLine::RunCommand { command, newest });
             }
             Ok((
@@ -370,10 +386,10 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             ))
         }
         Step::LetRetry => {
-            not_taken_up(record_facts)?;
-            let (proof, terms) = absence(record_facts, context)?;
+            check_not_claimed_or_held(record_facts)?;
+            let (proof, terms) = require_no_charge_proof(record_facts, context)?;
             let promises = vec![PlanLine::RetryRequested {
-                newest: record_facts.newest_decision(),
+                newest: record_facts.newest_resume_request_id(),
             }];
             Ok((
                 Change::LetRetry {
@@ -386,7 +402,7 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             ))
         }
         Step::FinishAsNotCharged => {
-            let (proof, terms) = absence(record_facts, context)?;
+            let (proof, terms) = require_no_charge_proof(record_facts, context)?;
             let change = Change::NotCharged {
                 proof,
                 payment: payment()?,
@@ -395,25 +411,25 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             };
             Ok((
                 change,
-                finished_uncharged(
+                plan_lines_to_fail_uncharged(
                     record,
                     &record_facts.detail.terms,
-                    record_facts.newest_decision(),
+                    record_facts.newest_resume_request_id(),
                 ),
             ))
         }
-        Step::LookUpFirst { why } => Err(Refused::new(why, "Look the payment up first.")),
+        Step::LookUpFirst { why } => Err(StepRefusal::new(why, "Look the payment up first.")),
         Step::Wait { why, look_again } if look_again <= record_facts.at => {
-            Err(Refused::new(why, "Look the payment up again now."))
+            Err(StepRefusal::new(why, "Look the payment up again now."))
         }
-        Step::Wait { why, look_again } => Err(Refused::new(
+        Step::Wait { why, look_again } => Err(StepRefusal::new(
             why,
             format!(
                 "Look the payment up again after {}.",
-                time::dated(look_again, record_facts.at)
+                time::format_time_dated_unless_today(look_again, record_facts.at)
             ),
         )),
-        Step::NothingToDo => Err(Refused::new(
+        Step::NothingToDo => Err(StepRefusal::new(
             "The record is done, and retries get its stored response.",
             "There is nothing to do.",
         )),
@@ -421,14 +437,15 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
     }
 }
 
-/// Returns the id and time of the latest look-up, which must be stored and be this operator's own.
-fn own_look_up(
-    record_facts: &RecordFacts,
+/// Returns the id and time of the latest provider look-up, which must be stored and must have been made by this
+/// operator.
+fn require_look_up_by_this_operator(
+    record_facts: &RecordWithHistory,
     context: &Context,
-) -> Result<(EvidenceId, Instant), Refused> {
-    let latest = record_facts.newest_evidence();
+) -> Result<(EvidenceId, Instant), StepRefusal> {
+    let latest = record_facts.newest_provider_look_up();
     if let Some(theirs) = latest.filter(|evidence| evidence.operator != context.operator) {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("The latest look-up was made by {}.", theirs.operator),
             "Look the payment up yourself. You can act only on your own look-up.",
         ));
@@ -436,22 +453,23 @@ fn own_look_up(
     latest
         .and_then(|evidence| Some((evidence.id?, evidence.started_at)))
         .ok_or_else(|| {
-            Refused::new(
+            StepRefusal::new(
                 "The look-up that this step relies on is not stored.",
                 "Restart with --act and look the payment up again.",
             )
         })
 }
 
-/// Refuses a retry while a recoverer has claimed an earlier one, or while the record is held.
-fn not_taken_up(record_facts: &RecordFacts) -> Result<(), Refused> {
-    if let Some(resume) = record_facts.requested_retry() {
+/// Refuses a retry while the service's recoverer has claimed an earlier one, or while an operator's hold is on the
+/// idempotency record.
+fn check_not_claimed_or_held(record_facts: &RecordWithHistory) -> Result<(), StepRefusal> {
+    if let Some(resume) = record_facts.open_resume_request() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         let (state, end) = (
             resume.state.as_str(),
-            time::dated(resume.not_after, record_facts.at),
+            time::format_time_dated_unless_today(resume.not_after, record_facts.at),
         );
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "{} is {state} by {worker}, which has not reported a result and may have \
                  charged the customer.",
@@ -461,7 +479,7 @@ fn not_taken_up(record_facts: &RecordFacts) -> Result<(), Refused> {
         ));
     }
     if record_facts.detail.record.lease.is_live(record_facts.at) {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "You have a hold on this record, so the recoverer could not claim it.",
             "Release the hold, look the payment up again, then resume.",
         ));
@@ -469,12 +487,15 @@ fn not_taken_up(record_facts: &RecordFacts) -> Result<(), Refused> {
     Ok(())
 }
 
-/// Returns the two stored look-ups that prove that there is no charge, and the limits on the
-/// provider key.
-fn absence(record_facts: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms), Refused> {
-    own_look_up(record_facts, context)?;
-    let terms = context.terms_of(&record_facts.detail.record);
-    let proof = recovery::proof_of_absence(
+/// Returns the two stored provider look-ups that prove that there is no charge, and the time limits on the provider's
+/// idempotency key.
+fn require_no_charge_proof(
+    record_facts: &RecordWithHistory,
+    context: &Context,
+) -> Result<(NoChargeProof, ProviderKeyLimits), StepRefusal> {
+    require_look_up_by_this_operator(record_facts, context)?;
+    let terms = context.provider_guarantees_for_record(&record_facts.detail.record);
+    let proof = recovery::lookups_proving_no_charge(
         &record_facts.detail,
         &record_facts.evidence,
         &context.policy,
@@ -482,19 +503,19 @@ fn absence(record_facts: &RecordFacts, context: &Context) -> Result<(Proof, KeyT
         record_facts.at,
     )
     .and_then(|(first, latest)| {
-        Some(Proof {
+        Some(NoChargeProof {
             first: first.id?,
             latest: latest.id?,
         })
     })
     .ok_or_else(|| {
-        Refused::new(
+        StepRefusal::new(
             "The two look-ups that this step relies on are not both stored.",
             "Restart with --act and look the payment up again.",
         )
     })?;
     let retention = terms.key_retention.ok_or_else(|| {
-        Refused::new(
+        StepRefusal::new(
             "It is not known how long the provider remembers the idempotency key.",
             "Escalate the record.",
         )
@@ -502,7 +523,7 @@ fn absence(record_facts: &RecordFacts, context: &Context) -> Result<(Proof, KeyT
     let settle = time::Seconds(terms.settle.0.saturating_add(context.policy.skew.0));
     Ok((
         proof,
-        KeyTerms {
+        ProviderKeyLimits {
             retention,
             margin: context.policy.key_margin,
             settle,
@@ -510,13 +531,13 @@ fn absence(record_facts: &RecordFacts, context: &Context) -> Result<(Proof, KeyT
     ))
 }
 
-fn hold(record_facts: &RecordFacts, context: &Context) -> Drawn {
-    no_open_retry_request(record_facts)?;
+fn plan_hold(record_facts: &RecordWithHistory, context: &Context) -> PlannedChange {
+    check_no_unclaimed_resume_request(record_facts)?;
     let record = &record_facts.detail.record;
 
-    let me = context.holder();
+    let me = context.operator_as_lease_holder();
     if record.status != RecordStatus::Processing {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "The record is {}, so there is nothing to hold.",
                 record.status
@@ -527,24 +548,24 @@ fn hold(record_facts: &RecordFacts, context: &Context) -> Drawn {
     if record.lease.is_live(record_facts.at) && record.lease.holder.as_ref() != Some(&me) {
         let until = record.lease.until.map_or_else(
             || "later".to_owned(),
-            |until| time::dated(until, record_facts.at),
+            |until| time::format_time_dated_unless_today(until, record_facts.at),
         );
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!("The lease is held until {until}."),
             format!("Wait until {until}."),
         ));
     }
     let length = context.policy.hold_max;
-    outlives_the_key(record_facts, context, length)?;
+    check_hold_ends_before_key_expiry(record_facts, context, length)?;
     let promises = match record_facts.detail.terms.hold {
-        HoldKind::Lease => {
+        OperatorHoldKind::Lease => {
             let taken = record.attempt.map(|from| PlanLine::LeaseTaken { from });
             taken
                 .into_iter()
                 .chain([PlanLine::HeldBy { holder: me, length }])
                 .collect()
         }
-        HoldKind::Advisory { .. } => vec![PlanLine::AdvisoryHold {
+        OperatorHoldKind::Advisory { .. } => vec![PlanLine::AdvisoryHold {
             holder: me,
             length,
             direct_writes: record_facts.detail.terms.direct_writes.clone(),
@@ -553,17 +574,18 @@ fn hold(record_facts: &RecordFacts, context: &Context) -> Drawn {
     Ok((Change::Hold { length }, promises))
 }
 
-/// Refuses a hold that would outlast the provider key, because a retry after that would be a new
-/// charge. A key that has already expired is no obstacle.
-fn outlives_the_key(
-    record_facts: &RecordFacts,
+/// Refuses an operator's hold that would outlast the provider's idempotency key, because a retry after that would be a
+/// new charge. A key that has already expired is no obstacle.
+fn check_hold_ends_before_key_expiry(
+    record_facts: &RecordWithHistory,
     context: &Context,
     length: time::Seconds,
-) -> Result<(), Refused> {
+) -> Result<(), StepRefusal> {
     let record = &record_facts.detail.record;
-    let (Some(retention), Some(first_use)) =
-        (context.terms_of(record).key_retention, record.first_key_use)
-    else {
+    let (Some(retention), Some(first_use)) = (
+        context.provider_guarantees_for_record(record).key_retention,
+        record.first_key_use,
+    ) else {
         return Ok(());
     };
     let end = retention.after(first_use);
@@ -571,55 +593,55 @@ fn outlives_the_key(
     if record_facts.at >= end || length.after(record_facts.at) <= edge {
         return Ok(());
     }
-    Err(Refused::new(
+    Err(StepRefusal::new(
         format!(
             "The provider may forget the key at {}, so a hold must end before {}.",
-            time::dated(end, record_facts.at),
-            time::dated(edge, record_facts.at)
+            time::format_time_dated_unless_today(end, record_facts.at),
+            time::format_time_dated_unless_today(edge, record_facts.at)
         ),
         "Resume the payment now, or escalate it.",
     ))
 }
 
-fn release(record_facts: &RecordFacts) -> Drawn {
+fn plan_hold_release(record_facts: &RecordWithHistory) -> PlannedChange {
     let lease = &record_facts.detail.record.lease;
     let held = lease.is_live(record_facts.at)
         && lease
             .holder
             .as_ref()
-            .is_some_and(payments::ids::Holder::is_person);
+            .is_some_and(payments::ids::Holder::is_operator);
     if !held {
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             "Nobody holds this record.",
             "There is nothing to release.",
         ));
     }
     let promise = match record_facts.detail.terms.hold {
-        HoldKind::Lease => PlanLine::LeaseFree,
-        HoldKind::Advisory { .. } => PlanLine::AdvisoryHoldEnds,
+        OperatorHoldKind::Lease => PlanLine::LeaseFree,
+        OperatorHoldKind::Advisory { .. } => PlanLine::AdvisoryHoldEnds,
     };
     Ok((Change::Release, vec![promise]))
 }
 
-fn withdraw(record_facts: &RecordFacts) -> Drawn {
-    let Some(resume) = record_facts.requested_retry() else {
-        return Err(Refused::new(
+fn plan_resume_request_withdrawal(record_facts: &RecordWithHistory) -> PlannedChange {
+    let Some(resume) = record_facts.open_resume_request() else {
+        return Err(StepRefusal::new(
             "This record has no open retry request or decision.",
             "There is nothing to withdraw.",
         ));
     };
-    if !resume.state.is_untaken() {
+    if !resume.state.is_unclaimed() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         let doing = if resume.is_retry() {
             "may be charging"
         } else {
             "is carrying it out"
         };
-        return Err(Refused::new(
+        return Err(StepRefusal::new(
             format!(
                 "{worker} claimed {} at {} and {doing}.",
                 resume.number,
-                time::dated(resume.state_at, record_facts.at)
+                time::format_time_dated_unless_today(resume.state_at, record_facts.at)
             ),
             "It can no longer be withdrawn. Wait for the result.",
         ));
@@ -633,10 +655,17 @@ fn withdraw(record_facts: &RecordFacts) -> Drawn {
     Ok((Change::Withdraw { resume: number }, vec![promise]))
 }
 
-fn wording(change: &Change, promises: &[PlanLine], record_facts: &RecordFacts) -> Wording {
+fn describe_assumptions(
+    change: &Change,
+    promises: &[PlanLine],
+    record_facts: &RecordWithHistory,
+) -> PlanAssumptions {
     let record = &record_facts.detail.record;
-    let mut relies_on = vec![format!("record at version {}", record.version.short())];
-    if let Some(evidence) = record_facts.newest_evidence() {
+    let mut relies_on = vec![format!(
+        "record at version {}",
+        record.version.short_version_hash()
+    )];
+    if let Some(evidence) = record_facts.newest_provider_look_up() {
         let name = evidence.id.map_or_else(
             || "a look-up that is not stored".to_owned(),
             |id| id.to_string(),
@@ -644,18 +673,19 @@ fn wording(change: &Change, promises: &[PlanLine], record_facts: &RecordFacts) -
         let age = time::format_duration(time::age(evidence.started_at, record_facts.at));
         relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.as_str()));
     }
-    let reported =
-        if matches!(change, Change::Withdraw { .. }) && record_facts.waiting_decision().is_some() {
-            [
-                "no charge, no refund, no change to the record or payment",
-                "deciding again needs a new look-up and a new plan",
-                "the decision is unchanged; check its state again",
-            ]
-        } else {
-            describe_limits(change, promises)
-        };
+    let reported = if matches!(change, Change::Withdraw { .. })
+        && record_facts.decision_awaiting_service().is_some()
+    {
+        [
+            "no charge, no refund, no change to the record or payment",
+            "deciding again needs a new look-up and a new plan",
+            "the decision is unchanged; check its state again",
+        ]
+    } else {
+        describe_guarantees(change, promises)
+    };
     let [will_not, cannot_undo, if_it_fails] = reported.map(ToOwned::to_owned);
-    Wording {
+    PlanAssumptions {
         relies_on,
         will_not,
         cannot_undo,
@@ -667,8 +697,8 @@ fn wording(change: &Change, promises: &[PlanLine], record_facts: &RecordFacts) -
 ///
 /// An approver's console compares a stored plan with these texts. Changing one for a step that can
 /// need approval makes the stored requests for that step fail the check.
-pub(crate) fn describe_limits(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
-    if promised_command(promises).is_some() {
+pub(crate) fn describe_guarantees(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
+    if planned_external_command(promises).is_some() {
         return [
             "unstuck itself sends nothing to the provider and writes none of your rows; the command is your own code",
             "whatever the command does, including a refund",

@@ -6,7 +6,7 @@ use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
 
 /// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wording {
+pub struct PlanAssumptions {
     /// The record version and look-up that the plan relies on.
     pub relies_on: Vec<String>,
     pub will_not: String,
@@ -18,7 +18,7 @@ pub struct Wording {
 
 /// The values that the payment and the charge must have when the change is made.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Expect {
+pub struct ExpectedPaymentValues {
     pub payment_id: Option<PaymentId>,
     pub provider_ref: Option<ProviderRef>,
     /// The amount in minor units.

@@ -4,13 +4,16 @@ use crate::plan_line::PlanLine;
 use payments::ids::{ProviderRef, ResumeId, Version};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
-use payments::terms::{Finisher, OperationTerms, OrderEffect, PaymentWrite, RecordWrite, Writes};
+use payments::terms::{
+    IdempotencyRecordWrite, PaymentMappingDetails, PaymentRowWriteOnResume, ResumeEffectOnOrder,
+    ResumeExecutor, RowWritesOnResume,
+};
 
-/// Returns the lines that finish an operation with a charge. `charge` is the line that says what
-/// the provider reported, and `newest` is the operation's newest decision so far.
-pub(crate) fn finished(
+/// Returns the plan lines that mark a payment as paid or failed with an existing charge. `charge` is the line that says
+/// what the provider reported, and `newest` is the operation's newest resume decision so far.
+pub(crate) fn plan_lines_to_record_charge(
     record: &Record,
-    terms: &OperationTerms,
+    terms: &PaymentMappingDetails,
     charge: PlanLine,
     status: PaymentStatus,
     provider_ref: &ProviderRef,
@@ -21,94 +24,102 @@ pub(crate) fn finished(
     } else {
         terms.fail
     };
-    let Finisher::Function(writes) = finisher else {
+    let ResumeExecutor::Function(writes) = finisher else {
         let may_refund = terms.application.is_some() && status == PaymentStatus::Succeeded;
         let mut lines = vec![charge, PlanLine::Decided { status, newest }];
         lines.extend(may_refund.then_some(PlanLine::ApplicationMayRefund));
         return lines;
     };
     let effect = if status == PaymentStatus::Succeeded {
-        OrderEffect::of_paid(terms, writes)
+        ResumeEffectOnOrder::for_marking_paid(terms, writes)
     } else {
-        OrderEffect::of_failed(terms, writes)
+        ResumeEffectOnOrder::for_marking_failed(terms, writes)
     };
     let provider_ref = provider_ref.clone();
     let payment = match writes.payment {
-        PaymentWrite::None | PaymentWrite::Never => None,
-        PaymentWrite::Kept => Some(PlanLine::PaymentStays { status }),
-        PaymentWrite::Update => Some(PlanLine::PaymentEnds {
+        PaymentRowWriteOnResume::None | PaymentRowWriteOnResume::Never => None,
+        PaymentRowWriteOnResume::Kept => Some(PlanLine::PaymentStays { status }),
+        PaymentRowWriteOnResume::Update => Some(PlanLine::PaymentEnds {
             status,
             provider_ref,
         }),
-        PaymentWrite::Insert | PaymentWrite::InsertWithOrder => Some(PlanLine::PaymentInserted {
-            status,
-            provider_ref,
-            order: record.order.clone(),
-        }),
+        PaymentRowWriteOnResume::Insert | PaymentRowWriteOnResume::InsertWithOrder => {
+            Some(PlanLine::PaymentInserted {
+                status,
+                provider_ref,
+                order: record.order.clone(),
+            })
+        }
     };
     [
-        lease_taken(record, writes),
+        lease_taken_plan_line(record, writes),
         Some(charge),
         payment,
-        order_line(record, effect),
-        record_done(writes),
+        order_effect_plan_line(record, effect),
+        record_completed_plan_line(writes),
     ]
     .into_iter()
     .flatten()
     .collect()
 }
 
-/// Returns the lines that finish an operation that was never charged. No payment row is inserted
-/// for it.
-pub(crate) fn finished_uncharged(
+/// Returns the plan lines that end a payment operation that was never charged. No payment row is inserted for it.
+pub(crate) fn plan_lines_to_fail_uncharged(
     record: &Record,
-    terms: &OperationTerms,
+    terms: &PaymentMappingDetails,
     newest: Option<ResumeId>,
 ) -> Vec<PlanLine> {
-    let Finisher::Function(writes) = terms.fail else {
+    let ResumeExecutor::Function(writes) = terms.fail else {
         return vec![PlanLine::Decided {
             status: PaymentStatus::Failed,
             newest,
         }];
     };
-    let payment = (writes.payment == PaymentWrite::Update).then_some(PlanLine::EndsUncharged);
-    let order = order_line(record, OrderEffect::of_failed(terms, writes));
+    let payment =
+        (writes.payment == PaymentRowWriteOnResume::Update).then_some(PlanLine::EndsUncharged);
+    let order = order_effect_plan_line(
+        record,
+        ResumeEffectOnOrder::for_marking_failed(terms, writes),
+    );
     [
-        lease_taken(record, writes),
+        lease_taken_plan_line(record, writes),
         payment,
         order,
-        record_done(writes),
+        record_completed_plan_line(writes),
     ]
     .into_iter()
     .flatten()
     .collect()
 }
 
-/// Returns the version at which these lines write the order.
-pub(crate) fn written_order(lines: &[PlanLine]) -> Option<&Version> {
+/// Returns the row version that the order must have for these plan lines to write it.
+pub(crate) fn expected_order_version(lines: &[PlanLine]) -> Option<&Version> {
     lines.iter().find_map(|line| {
         let PlanLine::Order { effect, .. } = line else {
             return None;
         };
-        effect.version()
+        effect.order_version_to_write()
     })
 }
 
-fn order_line(record: &Record, effect: Option<OrderEffect>) -> Option<PlanLine> {
+fn order_effect_plan_line(
+    record: &Record,
+    effect: Option<ResumeEffectOnOrder>,
+) -> Option<PlanLine> {
     let (order, effect) = record.order.clone().zip(effect)?;
     Some(PlanLine::Order { order, effect })
 }
 
-fn lease_taken(record: &Record, writes: Writes) -> Option<PlanLine> {
+fn lease_taken_plan_line(record: &Record, writes: RowWritesOnResume) -> Option<PlanLine> {
     record
         .attempt
         .filter(|_| writes.raises_attempt)
         .map(|from| PlanLine::LeaseTaken { from })
 }
 
-fn record_done(writes: Writes) -> Option<PlanLine> {
+fn record_completed_plan_line(writes: RowWritesOnResume) -> Option<PlanLine> {
     match writes.record {
-        RecordWrite::None => None,
-        RecordWrite::Done { code } => Some(PlanLine::RecordDone { code }),
+        IdempotencyRecordWrite::None => None,
+        IdempotencyRecordWrite::Done { code } => Some(PlanLine::RecordDone { code }),
     }
 }

@@ -1,34 +1,37 @@
 //! The final check with the provider, between the confirmation and the change. No database lock can
 //! detect a refund or a late charge.
 
-use super::draw::reported;
+use super::draw::provider_look_up_hash_input;
 use super::{Armed, Command};
 use crate::action::Change;
 use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
 use payments::policy::Context;
 
 impl Armed {
-    /// Whether the final check matches the plan's look-up: the same charges, the same owners, and
-    /// the same completeness.
-    pub fn is_confirmed_by(&self, last_look: &Evidence) -> bool {
+    /// Returns true if the final provider look-up, made just before the change, matches the plan's look-up: the same
+    /// charges, the same owners, and the same completeness.
+    pub fn matches_final_provider_look_up(&self, last_look: &Evidence) -> bool {
         self.rests_on.as_ref().is_some_and(|before| {
             let is_known = |now| {
                 before
                     .charges()
                     .iter()
-                    .any(|then| has_same_owner(then, now))
+                    .any(|then| has_same_charge_references(then, now))
             };
-            reported(before) == reported(last_look)
-                && last_look.deciding_charges().into_iter().all(is_known)
-                && gaps(before) == gaps(last_look)
+            provider_look_up_hash_input(before) == provider_look_up_hash_input(last_look)
+                && last_look
+                    .charges_for_recovery_decision()
+                    .into_iter()
+                    .all(is_known)
+                && incomplete_look_up_reasons(before) == incomplete_look_up_reasons(last_look)
         })
     }
 
-    /// Abandons the change. The result stores only the look-up that contradicted it, and what was
-    /// attempted.
+    /// Abandons the change. The returned action stores only the provider look-up that contradicted the change, and what
+    /// was attempted.
     #[must_use]
-    pub fn into_look_up(self, context: &Context) -> Self {
-        let id = self.id();
+    pub fn into_look_up_only_action(self, context: &Context) -> Self {
+        let id = self.record_id();
         let Command {
             action,
             version,
@@ -62,7 +65,7 @@ impl Armed {
     }
 }
 
-fn has_same_owner(then: &Observed, now: &Observed) -> bool {
+fn has_same_charge_references(then: &Observed, now: &Observed) -> bool {
     (
         &then.provider_ref,
         &then.reference,
@@ -80,7 +83,7 @@ fn has_same_owner(then: &Observed, now: &Observed) -> bool {
 
 /// Returns the reasons why a look-up may have missed another charge: a failed request, or a search
 /// index that lags.
-fn gaps(evidence: &Evidence) -> Option<(bool, Absence)> {
+fn incomplete_look_up_reasons(evidence: &Evidence) -> Option<(bool, Absence)> {
     let LookupOutcome::Found {
         unanswered, others, ..
     } = &evidence.outcome

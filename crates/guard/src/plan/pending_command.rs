@@ -4,36 +4,37 @@ use super::{Armed, Command};
 use crate::plan_line::PlanLine;
 use payments::application::CommandLine;
 
-/// A command that has passed the guard. Only an [`Armed`] makes one, and the database lets it start once per decision.
+/// The team's external command, after it has passed the safety checks. Only an [`Armed`] creates one, and the database
+/// lets the command start once per resume decision.
 #[derive(Debug)]
-pub struct PendingCommand {
+pub struct PendingExternalCommand {
     line: CommandLine,
     order: Command,
 }
 
-impl PendingCommand {
-    pub fn line(&self) -> &CommandLine {
+impl PendingExternalCommand {
+    pub fn command_line(&self) -> &CommandLine {
         &self.line
     }
 
-    /// The order that stored the decision.
-    pub fn order(&self) -> &Command {
+    /// Returns the arguments of the database call that stored the resume decision.
+    pub fn database_command(&self) -> &Command {
         &self.order
     }
 }
 
 impl Armed {
-    /// Returns the command to run once the database has stored the decision.
-    pub fn pending_command(&self) -> Option<PendingCommand> {
-        Some(PendingCommand {
+    /// Returns the team's external command, which runs once the database has stored the resume decision.
+    pub fn pending_external_command(&self) -> Option<PendingExternalCommand> {
+        Some(PendingExternalCommand {
             line: self.order.command.clone()?,
             order: self.order.clone(),
         })
     }
 }
 
-/// Returns the command that these lines of a plan promise to run.
-pub fn promised_command(promises: &[PlanLine]) -> Option<&CommandLine> {
+/// Returns the team's external command that these plan lines will run.
+pub fn planned_external_command(promises: &[PlanLine]) -> Option<&CommandLine> {
     promises.iter().find_map(|promise| {
         let PlanLine::RunCommand { command, .. } = promise else {
             return None;
@@ -42,11 +43,15 @@ pub fn promised_command(promises: &[PlanLine]) -> Option<&CommandLine> {
     })
 }
 
-/// The start of the part of a plan's hash that covers its command.
-pub(crate) const COMMAND_PART: &str = "command: ";
+/// The prefix that marks the team's external command among the inputs of a plan's hash.
+pub(crate) const COMMAND_HASH_PREFIX: &str = "command: ";
 
-/// The part of the plan's hash that covers the command, so that approval and `--apply` are bound to it.
-pub(crate) fn command_part(promises: &[PlanLine]) -> Option<String> {
-    let command = promised_command(promises)?;
-    Some(format!("{COMMAND_PART}{} {command}", command.timeout.0))
+/// Returns the input of the plan's hash that covers the team's external command, so that approval and `--apply` are
+/// bound to that command.
+pub(crate) fn external_command_hash_input(promises: &[PlanLine]) -> Option<String> {
+    let command = planned_external_command(promises)?;
+    Some(format!(
+        "{COMMAND_HASH_PREFIX}{} {command}",
+        command.timeout.0
+    ))
 }

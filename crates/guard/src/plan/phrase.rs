@@ -9,21 +9,25 @@ use payments::record::Record;
 /// The text to type before a change runs: the environment, the scope, the end of the key and the
 /// amount.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Phrase(String);
+pub struct ConfirmationPhrase(String);
 
-impl Phrase {
+impl ConfirmationPhrase {
     pub(super) fn new(environment: &Environment, record: &Record, hash: &PlanHash) -> Self {
-        let tail = record.id.key.tail().unwrap_or_else(|| hash.short());
+        let tail = record
+            .id
+            .key
+            .confirmation_suffix()
+            .unwrap_or_else(|| hash.short_plan_hash());
         let mut words = vec![
-            typeable(&environment.name),
-            typeable(record.id.scope.as_str()),
+            to_typeable_ascii(&environment.name),
+            to_typeable_ascii(record.id.scope.as_str()),
             tail,
         ];
         if let Some(money) = &record.money {
             words.push(format!(
                 "{} {}",
-                typeable(money.currency.code()),
-                money.amount()
+                to_typeable_ascii(money.currency.code()),
+                money.format_amount()
             ));
         }
         words.retain(|word| !word.is_empty());
@@ -32,56 +36,62 @@ impl Phrase {
 
     /// Returns the phrase for a batch: the environment, the number of records and the total of each
     /// currency.
-    pub(crate) fn of_bulk(environment: &Environment, count: usize, totals: &Totals) -> Self {
-        let mut words = vec![typeable(&environment.name), count.to_string()];
-        words.extend(
-            totals
-                .iter()
-                .map(|sum| format!("{} {}", typeable(sum.currency.code()), sum.amount())),
-        );
+    pub(crate) fn for_batch(environment: &Environment, count: usize, totals: &Totals) -> Self {
+        let mut words = vec![to_typeable_ascii(&environment.name), count.to_string()];
+        words.extend(totals.iter().map(|sum| {
+            format!(
+                "{} {}",
+                to_typeable_ascii(sum.currency.code()),
+                sum.format_amount()
+            )
+        }));
         words.retain(|word| !word.is_empty());
         Self(words.join(" "))
     }
 
     /// Returns the approver's phrase for a batch.
-    pub(crate) fn of_bulk_approval(
+    pub(crate) fn for_batch_approval(
         environment: &Environment,
         count: usize,
         totals: &Totals,
     ) -> Self {
         Self(format!(
             "approve {}",
-            Self::of_bulk(environment, count, totals).0
+            Self::for_batch(environment, count, totals).0
         ))
     }
 
     /// Returns the approver's phrase. Its prefix keeps it different from the requester's.
-    pub(crate) fn of_approval(environment: &Environment, record: &Record, hash: &PlanHash) -> Self {
+    pub(crate) fn for_approval(
+        environment: &Environment,
+        record: &Record,
+        hash: &PlanHash,
+    ) -> Self {
         Self(format!(
             "approve {}",
             Self::new(environment, record, hash).0
         ))
     }
 
-    pub fn shown(&self) -> &str {
+    pub fn display_text(&self) -> &str {
         &self.0
     }
 
     /// Whether `typed` matches exactly, apart from surrounding whitespace.
-    pub fn is(&self, typed: &str) -> bool {
+    pub fn matches_input(&self, typed: &str) -> bool {
         typed.trim() == self.0
     }
 
     /// Returns the number of characters still to type, or `None` if `typed` is not a prefix of the
     /// phrase.
-    pub fn left(&self, typed: &str) -> Option<usize> {
+    pub fn remaining_characters(&self, typed: &str) -> Option<usize> {
         self.0.strip_prefix(typed).map(|rest| rest.chars().count())
     }
 }
 
 /// Reduces a name to at most 24 characters that any keyboard can type. The plan still shows the
 /// full name, escaped.
-fn typeable(name: &str) -> String {
+fn to_typeable_ascii(name: &str) -> String {
     name.chars()
         .filter(char::is_ascii_graphic)
         .take(24)

@@ -1,46 +1,48 @@
 //! The line of a plan about its order, and its verification.
 
-use super::ReadBack;
+use super::EffectCheckResult;
 use payments::ids::OrderId;
-use payments::terms::{OrderEffect, OrderFacts};
+use payments::terms::{OrderRowState, ResumeEffectOnOrder};
 
-pub(super) fn text(effect: &OrderEffect, order: &OrderId) -> String {
+pub(super) fn describe_order_effect(effect: &ResumeEffectOnOrder, order: &OrderId) -> String {
     match effect {
-        OrderEffect::MarkedPaid { .. } => format!("order {order} becomes paid"),
-        OrderEffect::KeepsStatus { .. } => {
+        ResumeEffectOnOrder::MarkedPaid { .. } => format!("order {order} becomes paid"),
+        ResumeEffectOnOrder::KeepsStatus { .. } => {
             format!("order {order} keeps its status, and gets the other values of [finish.adopt]")
         }
-        OrderEffect::EndsPaid => {
+        ResumeEffectOnOrder::EndsPaid => {
             format!("order {order} is not written, and has to be paid afterwards")
         }
-        OrderEffect::MarkedFailed { .. } => {
+        ResumeEffectOnOrder::MarkedFailed { .. } => {
             format!("order {order} gets the values of [finish.fail]")
         }
-        OrderEffect::LeftAlone => {
+        ResumeEffectOnOrder::LeftAlone => {
             format!("order {order} is left alone: it has moved on, or has another payment")
         }
     }
 }
 
-pub(super) fn read_back(
-    effect: &OrderEffect,
+pub(super) fn verify_order_effect(
+    effect: &ResumeEffectOnOrder,
     id: &OrderId,
-    after: Option<&OrderFacts>,
-) -> ReadBack {
+    after: Option<&OrderRowState>,
+) -> EffectCheckResult {
     let Some(order) = after else {
-        return ReadBack::NotKnown(format!("order {id} could not be read"));
+        return EffectCheckResult::NotKnown(format!("order {id} could not be read"));
     };
-    let found = format!("order {id} is {}", order.label());
+    let found = format!("order {id} is {}", order.status_label());
     let must_be_paid = order.must_be_paid
         && !matches!(
             effect,
-            OrderEffect::MarkedFailed { .. } | OrderEffect::LeftAlone
+            ResumeEffectOnOrder::MarkedFailed { .. } | ResumeEffectOnOrder::LeftAlone
         );
     if must_be_paid && !order.standing.is_paid() {
-        ReadBack::No(found)
-    } else if effect.version().is_some() && effect.version() == order.version.as_ref() {
-        ReadBack::No(format!("order {id} was not written"))
+        EffectCheckResult::No(found)
+    } else if effect.order_version_to_write().is_some()
+        && effect.order_version_to_write() == order.version.as_ref()
+    {
+        EffectCheckResult::No(format!("order {id} was not written"))
     } else {
-        ReadBack::Yes(found)
+        EffectCheckResult::Yes(found)
     }
 }

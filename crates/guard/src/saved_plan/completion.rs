@@ -1,17 +1,17 @@
 //! Sums up the verification of a step's effects.
 
 use crate::approval::{ResumeRequest, ResumeState, WAITING_FOR_SERVICE};
-use crate::plan_line::{PlanLine, ReadBack};
-use crate::record_facts::RecordFacts;
-use payments::application::Agreement;
+use crate::plan_line::{EffectCheckResult, PlanLine};
+use crate::record_facts::RecordWithHistory;
+use payments::application::RecordedPaidState;
 use payments::record::RecordStatus;
 use payments::time;
 
-/// The verified result of a step that the database reported as done.
+/// The verified result of a plan step that the database reported as done.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Completion {
+pub enum PlanStepVerification {
     Done(String),
-    /// The decision is stored, and the team's service has yet to carry it out.
+    /// The resume decision is stored, and the team's service has yet to carry it out.
     WaitingForService(String),
     /// The team's command was not started, failed or timed out.
     CommandFailed(String),
@@ -19,20 +19,22 @@ pub enum Completion {
     NotKnown(String),
 }
 
-impl Completion {
-    pub fn of(promises: &[PlanLine], after: &RecordFacts) -> Self {
+impl PlanStepVerification {
+    pub fn from_planned_effects(promises: &[PlanLine], after: &RecordWithHistory) -> Self {
         let mut confirmed = Vec::new();
         let mut contradicted = Vec::new();
         let mut not_known = Vec::new();
         let mut command_end = None;
         for promise in promises {
             let is_command = matches!(promise, PlanLine::RunCommand { .. });
-            match promise.read_back(after) {
-                ReadBack::No(text) if is_command => return Self::of_failed_command(&text, after),
-                ReadBack::Yes(text) if is_command => command_end = Some(text),
-                ReadBack::Yes(text) => confirmed.push(text),
-                ReadBack::No(text) => contradicted.push(text),
-                ReadBack::NotKnown(text) => not_known.push(text),
+            match promise.verify_effect(after) {
+                EffectCheckResult::No(text) if is_command => {
+                    return Self::from_failed_command(&text, after);
+                }
+                EffectCheckResult::Yes(text) if is_command => command_end = Some(text),
+                EffectCheckResult::Yes(text) => confirmed.push(text),
+                EffectCheckResult::No(text) => contradicted.push(text),
+                EffectCheckResult::NotKnown(text) => not_known.push(text),
             }
         }
         let in_progress = after.detail.record.status == RecordStatus::Processing;
@@ -41,8 +43,8 @@ impl Completion {
             Self::Contradicted(contradicted.join("; "))
         } else if !not_known.is_empty() {
             Self::NotKnown(not_known.join("; "))
-        } else if let Some(decision) = stored_decision(promises, after) {
-            Self::of_decision(decision, command_end.as_deref(), after)
+        } else if let Some(decision) = find_stored_resume_decision(promises, after) {
+            Self::from_stored_decision(decision, command_end.as_deref(), after)
         } else if in_progress
             && promises_line(|line| matches!(line, PlanLine::RetryRequested { .. }))
         {
@@ -55,12 +57,12 @@ impl Completion {
         }
     }
 
-    fn of_failed_command(end: &str, after: &RecordFacts) -> Self {
-        let rows = Agreement::of(&after.detail).sentence();
-        let next = after.waiting_decision().map_or_else(
+    fn from_failed_command(end: &str, after: &RecordWithHistory) -> Self {
+        let rows = RecordedPaidState::from_record_detail(&after.detail).describe();
+        let next = after.decision_awaiting_service().map_or_else(
             || "Running the command again needs a new plan.".to_owned(),
             |decision| {
-                let until = time::dated(decision.not_after, after.at);
+                let until = time::format_time_dated_unless_today(decision.not_after, after.at);
                 format!(
                     "Decision {} stays open until {until}. A new plan is possible after that.",
                     decision.number
@@ -70,29 +72,34 @@ impl Completion {
         Self::CommandFailed(format!("The decision was stored, but {end}. {rows} {next}"))
     }
 
-    /// Evaluates a step that only stored a decision. The service may already have carried it out.
-    fn of_decision(
+    /// Evaluates a plan step that only stored a resume decision. The service may already have carried that decision
+    /// out.
+    fn from_stored_decision(
         decision: &ResumeRequest,
         command_end: Option<&str>,
-        after: &RecordFacts,
+        after: &RecordWithHistory,
     ) -> Self {
         let number = decision.number;
-        let agreement = Agreement::of(&after.detail);
+        let agreement = RecordedPaidState::from_record_detail(&after.detail);
         match decision.state {
             ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => {
                 let stored = format!(
                     "Decision {number} is stored and is {WAITING_FOR_SERVICE} to {}, until {}.",
-                    decision.task(),
-                    time::dated(decision.not_after, after.at)
+                    decision.service_task_text(),
+                    time::format_time_dated_unless_today(decision.not_after, after.at)
                 );
                 let mut sentences = vec![stored];
                 sentences
                     .extend(command_end.map(|end| format!("According to the audit log, {end}.")));
-                if agreement == Agreement::OrderNotPaid {
-                    sentences.push(agreement.sentence().to_owned());
+                if agreement == RecordedPaidState::OrderNotPaid {
+                    sentences.push(agreement.describe().to_owned());
                 }
-                sentences.extend(after.awaited_instruction().map(|step| step.text()));
-                sentences.extend(after.detail.terms.direct_writes.advice());
+                sentences.extend(
+                    after
+                        .pending_decision_instruction()
+                        .map(|step| step.full_text()),
+                );
+                sentences.extend(after.detail.terms.direct_writes.how_to_enable());
                 Self::WaitingForService(sentences.join(" "))
             }
             ResumeState::Finished
@@ -102,7 +109,7 @@ impl Completion {
                 let mut parts: Vec<String> =
                     command_end.iter().map(|end| (*end).to_owned()).collect();
                 parts.push(format!("your service has carried out decision {number}"));
-                if agreement == Agreement::PaymentAndOrder {
+                if agreement == RecordedPaidState::PaymentAndOrder {
                     parts.push("the payment and order are paid".to_owned());
                 }
                 Self::Done(parts.join("; "))
@@ -125,12 +132,15 @@ impl Completion {
     }
 }
 
-/// The decision that these promises stored, if they promised one.
-fn stored_decision<'f>(promises: &[PlanLine], after: &'f RecordFacts) -> Option<&'f ResumeRequest> {
+/// Returns the resume decision that the plan stored, if storing one was among these planned effects.
+fn find_stored_resume_decision<'f>(
+    promises: &[PlanLine],
+    after: &'f RecordWithHistory,
+) -> Option<&'f ResumeRequest> {
     promises.iter().find_map(|promise| {
         let PlanLine::Decided { newest, .. } = promise else {
             return None;
         };
-        after.decision_after(*newest)
+        after.next_resume_request_after(*newest)
     })
 }

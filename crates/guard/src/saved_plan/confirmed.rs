@@ -1,21 +1,24 @@
 //! A plan that its operator has confirmed, and the checks that turn each of its steps into a change.
 
-use super::summary::total;
-use super::{Origin, PlanId, SavedPlan, SavedStep};
+use super::summary::sum_subtotals;
+use super::{PlanId, PlanOrigin, SavedPlan, SavedPlanStep};
 use crate::action::Request;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
-use crate::plan::{Armed, OperatorInput, Phrase, Refused, check_binding, draw, letters};
-use crate::record_facts::RecordFacts;
+use crate::plan::{
+    Armed, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
+    count_alphanumerics, make_plan,
+};
+use crate::record_facts::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::policy::{Context, Policy};
 use payments::time::{self, Instant, Now};
 
-const PLAN_AGAIN: &str = "Nothing was changed. Make a new plan.";
+const NEW_PLAN_ADVICE: &str = "Nothing was changed. Make a new plan.";
 
-/// A plan with its reason and ticket. Only [`SavedPlan::confirm_by_id`] and
-/// [`SavedPlan::confirm_by_phrase`] make one.
+/// A saved plan that the operator has confirmed, with the reason and the ticket. Only [`SavedPlan::confirm_by_id`] and
+/// [`SavedPlan::confirm_by_phrase`] create one.
 #[derive(Debug)]
-pub struct Confirmed {
+pub struct ConfirmedPlan {
     id: PlanId,
     plan: SavedPlan,
     operator_input: OperatorInput,
@@ -25,14 +28,14 @@ pub struct Confirmed {
 
 /// Whether an earlier run of the plan has carried out a step. The plan's expiry limits only its start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Start {
+pub enum FirstOrContinuedRun {
     First,
     Continued,
 }
 
-/// The next thing to do for one step.
+/// The next thing to do for one step of a confirmed plan: execute it, request approval, or wait for approval.
 #[derive(Debug)]
-pub enum Next {
+pub enum PlanStepNextAction {
     Act(Box<Armed>),
     RequestApproval(Box<ApprovalAction>),
     AwaitApproval(Box<ApprovalRequest>),
@@ -40,16 +43,19 @@ pub enum Next {
 
 impl SavedPlan {
     /// Returns the phrase that confirms the plan in the console.
-    pub fn phrase(&self, context: &Context) -> Phrase {
-        let (count, money) = total(&self.summary.planned);
-        Phrase::of_bulk(&context.environment, count, &money)
+    pub fn confirmation_phrase(&self, context: &Context) -> ConfirmationPhrase {
+        let (count, money) = sum_subtotals(&self.summary.planned);
+        ConfirmationPhrase::for_batch(&context.environment, count, &money)
     }
 
     /// Checks the reason and the ticket that all steps share.
-    pub fn accepts_reason(input: &OperatorInput, policy: &Policy) -> Result<(), Refused> {
-        let letters = letters(&input.reason);
+    pub fn check_reason_and_ticket(
+        input: &OperatorInput,
+        policy: &Policy,
+    ) -> Result<(), StepRefusal> {
+        let letters = count_alphanumerics(&input.reason);
         if letters < policy.reason_min {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 format!(
                     "The reason has {letters} letters, and at least {} are needed.",
                     policy.reason_min
@@ -58,7 +64,7 @@ impl SavedPlan {
             ));
         }
         if !policy.ticket_pattern.accepts(input.ticket.trim()) {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "The ticket is not a valid incident or ticket id.",
                 "Enter an id such as INC-2291.",
             ));
@@ -72,17 +78,20 @@ impl SavedPlan {
         self,
         id: PlanId,
         operator_input: OperatorInput,
-        here: &Origin,
+        here: &PlanOrigin,
         context: &Context,
         now: Now,
-    ) -> Result<Confirmed, Refused> {
-        self.check_origin(here)?;
-        Self::accepts_reason(&operator_input, &context.policy)?;
+    ) -> Result<ConfirmedPlan, StepRefusal> {
+        self.check_same_operator_and_database(here)?;
+        Self::check_reason_and_ticket(&operator_input, &context.policy)?;
         if !self.has_id(&id) {
-            return Err(Refused::new("The plan does not match its id.", PLAN_AGAIN));
+            return Err(StepRefusal::new(
+                "The plan does not match its id.",
+                NEW_PLAN_ADVICE,
+            ));
         }
         let expired_at = self.is_expired(now).then_some(self.expires_at);
-        Ok(Confirmed {
+        Ok(ConfirmedPlan {
             id,
             plan: self,
             operator_input,
@@ -97,148 +106,165 @@ impl SavedPlan {
         input: OperatorInput,
         context: &Context,
         now: Now,
-    ) -> Result<Confirmed, Refused> {
-        if !self.phrase(context).is(&input.phrase) {
-            return Err(Refused::new(
+    ) -> Result<ConfirmedPlan, StepRefusal> {
+        if !self
+            .confirmation_phrase(context)
+            .matches_input(&input.phrase)
+        {
+            return Err(StepRefusal::new(
                 "The confirmation phrase does not match.",
                 "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
-        let (id, _) = self
-            .encode()
-            .map_err(|why| Refused::new(format!("The plan has no id: {why}."), PLAN_AGAIN))?;
+        let (id, _) = self.encode().map_err(|why| {
+            StepRefusal::new(format!("The plan has no id: {why}."), NEW_PLAN_ADVICE)
+        })?;
         let here = self.origin.clone();
         self.confirm_by_id(id, input, &here, context, now)
     }
 }
 
-impl Confirmed {
+impl ConfirmedPlan {
     pub fn id(&self) -> &PlanId {
         &self.id
     }
 
-    pub fn steps(&self) -> &[SavedStep] {
+    pub fn steps(&self) -> &[SavedPlanStep] {
         &self.plan.steps
     }
 
-    /// Whether running the steps of these records can do nothing but request their approval.
-    pub fn only_requests_approval(&self, records: &[RecordFacts]) -> bool {
+    /// Returns true if running the plan for these idempotency records can do nothing but request approval for its
+    /// steps.
+    pub fn only_requests_approval(&self, records: &[RecordWithHistory]) -> bool {
         let mut requests = records.iter().flat_map(|facts| &facts.approvals);
         self.plan.summary.needing_approval == self.plan.steps.len()
             && requests.all(|request| request.state != ApprovalState::Approved)
     }
 
-    /// Makes the checks that need no look-up. Returns the step's request if it waits for an approver.
-    pub fn precheck<'f>(
+    /// Runs the checks of a plan step that need no provider look-up. Returns the step's approval request if that is
+    /// waiting for an approver.
+    pub fn precheck_step<'f>(
         &self,
-        step: &SavedStep,
-        facts: &'f RecordFacts,
-        start: Start,
+        step: &SavedPlanStep,
+        facts: &'f RecordWithHistory,
+        start: FirstOrContinuedRun,
         context: &Context,
-    ) -> Result<Option<&'f ApprovalRequest>, Refused> {
-        check_version(step, facts)?;
+    ) -> Result<Option<&'f ApprovalRequest>, StepRefusal> {
+        check_record_unchanged(step, facts)?;
         let requests = facts.approvals.iter();
-        let own =
-            requests.filter(|request| request.plan_hash == step.hash && request.is_of(context));
+        let own = requests.filter(|request| {
+            request.plan_hash == step.hash && request.is_from_current_operator(context)
+        });
         match own.max_by_key(|request| request.number) {
             Some(request) if request.state == ApprovalState::Waiting => Ok(Some(request)),
             Some(request) if request.state == ApprovalState::Approved => Ok(None),
             // A script that applies a plan in a loop must not ask again for what an approver refused.
-            Some(request) if self.id.is_tag_of(&request.reason) => {
+            Some(request) if self.id.is_appended_to_reason(&request.reason) => {
                 let why = format!("Request {}: {}.", request.number, request.outcome_text());
-                Err(Refused::new(why, PLAN_AGAIN))
+                Err(StepRefusal::new(why, NEW_PLAN_ADVICE))
             }
             Some(_) | None => self.check_not_expired(start).map(|()| None),
         }
     }
 
-    /// Plans the step again from a look-up that was just stored, and goes on only if nothing has changed.
+    /// Plans the recovery step again from a provider look-up that was just stored, and continues only if nothing has
+    /// changed.
     pub fn next(
         &self,
-        step: &SavedStep,
-        facts: &RecordFacts,
-        start: Start,
+        step: &SavedPlanStep,
+        facts: &RecordWithHistory,
+        start: FirstOrContinuedRun,
         context: &Context,
         now: Now,
-    ) -> Result<Next, Refused> {
+    ) -> Result<PlanStepNextAction, StepRefusal> {
         if !self.plan.steps.iter().any(|own| std::ptr::eq(own, step)) {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "The step is not part of this plan.",
-                PLAN_AGAIN,
+                NEW_PLAN_ADVICE,
             ));
         }
-        check_version(step, facts)?;
-        let plan = draw(Request::Resume, facts, context, now)?;
+        check_record_unchanged(step, facts)?;
+        let plan = make_plan(Request::Resume, facts, context, now)?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
                        step with this configuration and these rows, so the step was skipped.";
-            return Err(Refused::new(why, PLAN_AGAIN));
+            return Err(StepRefusal::new(why, NEW_PLAN_ADVICE));
         }
         let is_group = self.plan.steps.len() > 1;
         let tagged = OperatorInput {
-            reason: self.id.tag(&self.operator_input.reason),
+            reason: self.id.append_to_reason(&self.operator_input.reason),
             ..self.operator_input.clone()
         };
-        match plan.standing(facts, context) {
-            ApprovalProgress::Waits(request) => return Ok(Next::AwaitApproval(request)),
+        match plan.approval_status(facts, context) {
+            ApprovalProgress::Waits(request) => {
+                return Ok(PlanStepNextAction::AwaitApproval(request));
+            }
             ApprovalProgress::ToAsk { .. } => {
                 self.check_not_expired(start)?;
-                let request = plan.ask(facts, &tagged, context, now)?;
+                let request = plan.request_approval(facts, &tagged, context, now)?;
                 let request = if is_group {
-                    request.of_group(&self.plan.summary)
+                    request.with_plan_summary(&self.plan.summary)
                 } else {
                     request
                 };
-                return Ok(Next::RequestApproval(Box::new(request)));
+                return Ok(PlanStepNextAction::RequestApproval(Box::new(request)));
             }
             ApprovalProgress::NotNeeded => self.check_not_expired(start)?,
             ApprovalProgress::Approved(_) => {}
         }
         if facts
-            .newest_evidence()
+            .newest_provider_look_up()
             .is_some_and(Evidence::is_from_saved_evidence)
         {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 "The step was expected to wait for approval, so its charge was not read again.",
-                PLAN_AGAIN,
+                NEW_PLAN_ADVICE,
             ));
         }
         // The confirmation of the whole plan covers this step's hash, and so its phrase.
         let input = OperatorInput {
-            phrase: plan.phrase().shown().to_owned(),
+            phrase: plan.confirmation_phrase().display_text().to_owned(),
             ..if is_group {
                 tagged
             } else {
                 self.operator_input.clone()
             }
         };
-        Ok(Next::Act(Box::new(plan.arm(facts, &input, context, now)?)))
+        Ok(PlanStepNextAction::Act(Box::new(
+            plan.authorise(facts, &input, context, now)?,
+        )))
     }
 
-    fn check_not_expired(&self, start: Start) -> Result<(), Refused> {
-        match self.expired_at.filter(|_| start == Start::First) {
-            Some(at) => Err(Refused::new(
-                format!("The plan expired at {}.", time::stamp(at)),
-                PLAN_AGAIN,
+    fn check_not_expired(&self, start: FirstOrContinuedRun) -> Result<(), StepRefusal> {
+        match self
+            .expired_at
+            .filter(|_| start == FirstOrContinuedRun::First)
+        {
+            Some(at) => Err(StepRefusal::new(
+                format!("The plan expired at {}.", time::format_timestamp(at)),
+                NEW_PLAN_ADVICE,
             )),
             None => Ok(()),
         }
     }
 }
 
-fn check_version(step: &SavedStep, facts: &RecordFacts) -> Result<(), Refused> {
+fn check_record_unchanged(
+    step: &SavedPlanStep,
+    facts: &RecordWithHistory,
+) -> Result<(), StepRefusal> {
     let record = &facts.detail.record;
     if record.version == step.version {
-        return check_binding(
+        return check_mapping_and_order_unchanged(
             step.mapping.as_deref(),
             &step.promises,
             &facts.detail.terms,
-            PLAN_AGAIN,
+            NEW_PLAN_ADVICE,
         );
     }
     let why = format!(
         "The record changed after the plan was made (its status is {}).",
         record.status
     );
-    Err(Refused::new(why, PLAN_AGAIN))
+    Err(StepRefusal::new(why, NEW_PLAN_ADVICE))
 }

@@ -2,27 +2,27 @@
 //!
 //! A file is one JSON object with the fields of [`PlanFile`]. The plan's id is a hash of the bytes
 //! that were stored, so it stays valid when a later release would write the same plan differently.
-//! A field may be added if it has a default. Any other change needs a new [`FORMAT`], and the
+//! A field may be added if it has a default. Any other change needs a new [`PLAN_FILE_VERSION`], and the
 //! sample in `tests/fixtures` of this crate must still be read.
 
 use serde::{Deserialize, Serialize};
 
-use super::{ID_DIGITS, Origin, PlanId, SavedPlan, SavedStep, Summary};
-use crate::plan::hash_of;
+use super::{PLAN_ID_HEX_DIGITS, PlanId, PlanOrigin, PlanSummary, SavedPlan, SavedPlanStep};
+use crate::plan::hash_plan_parts;
 use payments::time::Instant;
 
 /// The version of the file format.
-const FORMAT: u64 = 1;
+const PLAN_FILE_VERSION: u64 = 1;
 
 #[derive(Serialize, Deserialize)]
 struct PlanFile {
     version: u64,
-    origin: Origin,
+    origin: PlanOrigin,
     made_at: Instant,
     expires_at: Instant,
-    steps: Vec<SavedStep>,
+    steps: Vec<SavedPlanStep>,
     #[serde(default)]
-    summary: Summary,
+    summary: PlanSummary,
 }
 
 /// The reason why a file is not the requested plan.
@@ -30,7 +30,7 @@ struct PlanFile {
 pub enum PlanFileError {
     #[error("it is damaged ({0})")]
     Damaged(#[from] serde_json::Error),
-    #[error("it has format {0}, and this version of unstuck reads format {FORMAT}")]
+    #[error("it has format {0}, and this version of unstuck reads format {PLAN_FILE_VERSION}")]
     Format(u64),
     #[error("its content does not match its id, so it was changed after it was made")]
     Altered,
@@ -38,7 +38,7 @@ pub enum PlanFileError {
 
 /// The one field that every format has.
 #[derive(Deserialize)]
-struct Versioned {
+struct VersionHeader {
     version: Option<u64>,
 }
 
@@ -46,23 +46,23 @@ impl SavedPlan {
     /// Returns the text of a new file for the plan, and the id that covers this text.
     pub fn encode(&self) -> Result<(PlanId, String), serde_json::Error> {
         let text = serde_json::to_string_pretty(&PlanFile {
-            version: FORMAT,
+            version: PLAN_FILE_VERSION,
             origin: self.origin.clone(),
             made_at: self.made_at,
             expires_at: self.expires_at,
             steps: self.steps.clone(),
             summary: self.summary.clone(),
         })?;
-        Ok((id_of(&text), text))
+        Ok((plan_id_from_text(&text), text))
     }
 
     /// Reads the text of a plan's file, and checks it against the id that the operator typed.
     pub fn decode(id: &PlanId, text: &str) -> Result<Self, PlanFileError> {
-        let Versioned { version } = serde_json::from_str(text)?;
-        if let Some(other) = version.filter(|version| *version != FORMAT) {
+        let VersionHeader { version } = serde_json::from_str(text)?;
+        if let Some(other) = version.filter(|version| *version != PLAN_FILE_VERSION) {
             return Err(PlanFileError::Format(other));
         }
-        if id_of(text) != *id {
+        if plan_id_from_text(text) != *id {
             return Err(PlanFileError::Altered);
         }
         let file: PlanFile = serde_json::from_str(text)?;
@@ -86,6 +86,12 @@ impl SavedPlan {
     }
 }
 
-fn id_of(text: &str) -> PlanId {
-    PlanId(hash_of(&[text]).as_str().chars().take(ID_DIGITS).collect())
+fn plan_id_from_text(text: &str) -> PlanId {
+    PlanId(
+        hash_plan_parts(&[text])
+            .as_str()
+            .chars()
+            .take(PLAN_ID_HEX_DIGITS)
+            .collect(),
+    )
 }

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use payments::time::{self, Seconds};
 
-/// The number of characters in the bar.
-const BAR: usize = 24;
+/// The number of characters in the progress bar.
+const PROGRESS_BAR_WIDTH: usize = 24;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
@@ -40,13 +40,13 @@ impl Progress {
 
 impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let filled = (self.done.saturating_mul(BAR))
+        let filled = (self.done.saturating_mul(PROGRESS_BAR_WIDTH))
             .checked_div(self.all)
-            .unwrap_or(BAR);
+            .unwrap_or(PROGRESS_BAR_WIDTH);
         write!(
             f,
-            "[{:.<BAR$}] {} of {}",
-            "#".repeat(filled.min(BAR)),
+            "[{:.<PROGRESS_BAR_WIDTH$}] {} of {}",
+            "#".repeat(filled.min(PROGRESS_BAR_WIDTH)),
             self.done,
             self.all
         )?;

@@ -2,23 +2,23 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Completion;
+use super::PlanStepVerification;
 use crate::approval::ApprovalRequest;
 use crate::log::Outcome;
 use payments::ids::{ApprovalId, RecordId};
 
 /// A step and its result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StepReport {
+pub struct PlanStepReport {
     pub id: RecordId,
     /// The name of the change, such as `adopt`.
     pub step: String,
-    pub result: StepResult,
+    pub result: PlanStepResult,
 }
 
 /// The way in which a step ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Status {
+pub enum PlanStepStatus {
     Done,
     WaitingForService,
     Approved,
@@ -37,7 +37,7 @@ pub enum Status {
     NotAttempted,
 }
 
-impl Status {
+impl PlanStepStatus {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Done => "done",
@@ -68,13 +68,13 @@ impl Status {
         }
     }
 
-    /// Whether the step is listed even in the result of a large run.
+    /// Returns true if a plan step with this status is listed even in the result of a large run.
     pub fn needs_attention(self) -> bool {
-        self == Self::Skipped || self.stops_the_run()
+        self == Self::Skipped || self.stops_plan_execution()
     }
 
-    /// Whether a person must look at this step before any other one runs.
-    pub fn stops_the_run(self) -> bool {
+    /// Returns true if a person must check a plan step with this status before any other step runs.
+    pub fn stops_plan_execution(self) -> bool {
         matches!(
             self,
             Self::Contradicted | Self::CommandFailed | Self::NotKnown
@@ -83,14 +83,14 @@ impl Status {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StepResult {
-    pub status: Status,
+pub struct PlanStepResult {
+    pub status: PlanStepStatus,
     pub detail: String,
     pub request: Option<ApprovalId>,
 }
 
-impl StepResult {
-    pub fn new(status: Status, detail: impl Into<String>) -> Self {
+impl PlanStepResult {
+    pub fn new(status: PlanStepStatus, detail: impl Into<String>) -> Self {
         Self {
             status,
             detail: detail.into(),
@@ -98,29 +98,29 @@ impl StepResult {
         }
     }
 
-    /// Returns the result of a step whose request waits for an approver.
-    pub fn awaiting(request: &ApprovalRequest) -> Self {
+    /// Returns the result of a plan step whose approval request is waiting for an approver.
+    pub fn for_pending_approval(request: &ApprovalRequest) -> Self {
         let detail = format!("Request {}: {}.", request.number, request.outcome_text());
-        Self::new(Status::AwaitingApproval, detail).of_request(request.number)
+        Self::new(PlanStepStatus::AwaitingApproval, detail).with_request_id(request.number)
     }
 
     /// Returns the result for a call that the database did not report as done.
-    pub fn unless_done(outcome: Outcome) -> Option<Self> {
+    pub fn from_unsuccessful_outcome(outcome: Outcome) -> Option<Self> {
         match outcome {
             Outcome::Done { .. } => None,
             Outcome::Refused { why } | Outcome::Conflict { why } => {
-                Some(Self::new(Status::Skipped, why))
+                Some(Self::new(PlanStepStatus::Skipped, why))
             }
             Outcome::Unknown { why, .. } => Some(Self::new(
-                Status::NotKnown,
+                PlanStepStatus::NotKnown,
                 format!("{why} To find the outcome, run unstuck audit read-back."),
             )),
         }
     }
 
-    /// Marks the result as that of an earlier run.
+    /// Marks the result as that of a plan step which an earlier run has already carried out.
     #[must_use]
-    pub fn repeated(self) -> Self {
+    pub fn mark_already_done(self) -> Self {
         Self {
             detail: format!("This was done before and is not repeated. {}", self.detail),
             ..self
@@ -128,7 +128,7 @@ impl StepResult {
     }
 
     #[must_use]
-    pub fn of_request(self, request: ApprovalId) -> Self {
+    pub fn with_request_id(self, request: ApprovalId) -> Self {
         Self {
             request: Some(request),
             ..self
@@ -136,19 +136,25 @@ impl StepResult {
     }
 }
 
-impl From<Completion> for StepResult {
-    fn from(completion: Completion) -> Self {
+impl From<PlanStepVerification> for PlanStepResult {
+    fn from(completion: PlanStepVerification) -> Self {
         let reported = "The database reported the change as done, but";
         match completion {
-            Completion::Done(rows) => Self::new(Status::Done, format!("Verified: {rows}.")),
-            Completion::WaitingForService(detail) => Self::new(Status::WaitingForService, detail),
-            Completion::CommandFailed(detail) => Self::new(Status::CommandFailed, detail),
-            Completion::Contradicted(rows) => Self::new(
-                Status::Contradicted,
+            PlanStepVerification::Done(rows) => {
+                Self::new(PlanStepStatus::Done, format!("Verified: {rows}."))
+            }
+            PlanStepVerification::WaitingForService(detail) => {
+                Self::new(PlanStepStatus::WaitingForService, detail)
+            }
+            PlanStepVerification::CommandFailed(detail) => {
+                Self::new(PlanStepStatus::CommandFailed, detail)
+            }
+            PlanStepVerification::Contradicted(rows) => Self::new(
+                PlanStepStatus::Contradicted,
                 format!("{reported} the rows show otherwise: {rows}."),
             ),
-            Completion::NotKnown(why) => Self::new(
-                Status::NotKnown,
+            PlanStepVerification::NotKnown(why) => Self::new(
+                PlanStepStatus::NotKnown,
                 format!("{reported} it could not be verified: {why}"),
             ),
         }

@@ -2,44 +2,44 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::summary::{Subtotal, Summary, distinct_reasons, total};
+use super::summary::{PlanSummary, Subtotal, distinct_approval_reasons, sum_subtotals};
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
-use crate::plan::{OperatorInput, Phrase, Refused};
-use crate::record_facts::RecordFacts;
+use crate::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
+use crate::record_facts::RecordWithHistory;
 use payments::policy::Context;
 
 /// Requests that all come from one database user, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Review {
+pub struct ApprovalReview {
     pub requests: Vec<ApprovalRequest>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ApprovalVerdict {
     Approve,
     Refuse,
-    /// The requester takes the requests back.
+    /// The requester withdraws the approval requests.
     Withdraw,
 }
 
-/// An approver's decision on the requests that were shown. Only [`Review::decide`] makes one.
+/// An approver's decision on the requests that were shown. Only [`ApprovalReview::decide`] makes one.
 #[derive(Debug)]
-pub struct Ruling {
-    review: Review,
-    verdict: Verdict,
+pub struct ApprovalReviewDecision {
+    review: ApprovalReview,
+    verdict: ApprovalVerdict,
     reason: String,
 }
 
-impl Review {
-    /// Fails unless all requests come from one database user, because anybody could quote a plan's
-    /// id in a reason.
-    pub fn new(requests: Vec<ApprovalRequest>) -> Result<Self, Refused> {
+impl ApprovalReview {
+    /// Groups requests for review. Fails unless all of them come from one database user, because anybody could quote a
+    /// plan's id in a reason.
+    pub fn new(requests: Vec<ApprovalRequest>) -> Result<Self, StepRefusal> {
         if let Some(first) = requests.first()
             && let Some(other) = requests
                 .iter()
                 .find(|one| one.session_user != first.session_user)
         {
-            return Err(Refused::new(
+            return Err(StepRefusal::new(
                 format!(
                     "{} and {} name the same plan, but come from different database users.",
                     first.number, other.number
@@ -50,17 +50,17 @@ impl Review {
         Ok(Self { requests })
     }
 
-    pub fn waiting(&self) -> impl Iterator<Item = &ApprovalRequest> {
+    pub fn waiting_requests(&self) -> impl Iterator<Item = &ApprovalRequest> {
         self.requests
             .iter()
             .filter(|request| request.state == ApprovalState::Waiting)
     }
 
-    /// Returns the totals of the waiting requests, from the amounts that the database stored with them.
+    /// Returns the totals of the waiting approval requests, from the amounts that the database stored with them.
     pub fn subtotals(&self) -> Vec<Subtotal> {
         let mut subtotals = Vec::new();
-        for request in self.waiting() {
-            Subtotal::add(
+        for request in self.waiting_requests() {
+            Subtotal::add_payment(
                 &mut subtotals,
                 (&request.action, None),
                 request.money.as_ref(),
@@ -69,15 +69,15 @@ impl Review {
         subtotals
     }
 
-    /// Returns the totals and exceptions that the requester saw.
-    pub fn stated(&self) -> Option<&Summary> {
+    /// Returns the plan's totals and excluded payments as the requester saw them.
+    pub fn requester_summary(&self) -> Option<&PlanSummary> {
         self.requests.first()?.plan.as_ref()?.group.as_ref()
     }
 
-    /// Returns the number of the plan's requests that its author has not stored, if there are any.
-    pub fn missing(&self) -> Option<usize> {
+    /// Returns the number of approval requests that the plan needs and its author has not stored, if there are any.
+    pub fn missing_request_count(&self) -> Option<usize> {
         let missing = self
-            .stated()?
+            .requester_summary()?
             .needing_approval
             .checked_sub(self.requests.len());
         missing.filter(|count| *count > 0)
@@ -85,37 +85,45 @@ impl Review {
 
     /// Returns the reasons why the waiting requests need approval.
     pub fn reasons_for_approval(&self) -> Vec<String> {
-        let plans = self.waiting().filter_map(|request| request.plan.as_ref());
-        distinct_reasons(plans.map(|plan| &plan.need))
+        let plans = self
+            .waiting_requests()
+            .filter_map(|request| request.plan.as_ref());
+        distinct_approval_reasons(plans.map(|plan| &plan.need))
     }
 
-    /// Returns the first command that a waiting request would run.
-    pub fn command(&self) -> Option<String> {
-        let mut plans = self.waiting().filter_map(|request| request.plan.as_ref());
+    /// Returns the first external command that a waiting approval request would run.
+    pub fn first_planned_command(&self) -> Option<String> {
+        let mut plans = self
+            .waiting_requests()
+            .filter_map(|request| request.plan.as_ref());
         plans
-            .find_map(|plan| crate::plan::promised_command(&plan.promises))
+            .find_map(|plan| crate::plan::planned_external_command(&plan.promises))
             .map(ToString::to_string)
     }
 
-    pub fn phrase(&self, context: &Context) -> Phrase {
-        let (count, money) = total(&self.subtotals());
-        Phrase::of_bulk_approval(&context.environment, count, &money)
+    pub fn confirmation_phrase(&self, context: &Context) -> ConfirmationPhrase {
+        let (count, money) = sum_subtotals(&self.subtotals());
+        ConfirmationPhrase::for_batch_approval(&context.environment, count, &money)
     }
 
-    /// Decides all waiting requests. Approving needs the phrase.
+    /// Approves, refuses or withdraws all waiting approval requests. Approving needs the confirmation phrase.
     pub fn decide(
         self,
-        verdict: Verdict,
+        verdict: ApprovalVerdict,
         input: &OperatorInput,
         context: &Context,
-    ) -> Result<Ruling, Refused> {
-        if verdict == Verdict::Approve && !self.phrase(context).is(&input.phrase) {
-            return Err(Refused::new(
+    ) -> Result<ApprovalReviewDecision, StepRefusal> {
+        if verdict == ApprovalVerdict::Approve
+            && !self
+                .confirmation_phrase(context)
+                .matches_input(&input.phrase)
+        {
+            return Err(StepRefusal::new(
                 "The confirmation phrase does not match.",
                 "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
-        Ok(Ruling {
+        Ok(ApprovalReviewDecision {
             review: self,
             verdict,
             reason: input.reason.clone(),
@@ -123,51 +131,68 @@ impl Review {
     }
 }
 
-impl Ruling {
+impl ApprovalReviewDecision {
     pub fn requests(&self) -> &[ApprovalRequest] {
         &self.review.requests
     }
 
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> ApprovalVerdict {
         self.verdict
     }
 
     /// Fails if the approver made the request. This is checked before the provider is asked.
-    pub fn precheck(request: &ApprovalRequest, context: &Context) -> Result<(), Refused> {
+    pub fn check_not_own_request(
+        request: &ApprovalRequest,
+        context: &Context,
+    ) -> Result<(), StepRefusal> {
         if request.operator == context.operator || request.session_user == context.role {
             let way_out = "Ask an approver, who must connect as a different database user.";
-            return Err(Refused::new("You cannot approve your own plan.", way_out));
+            return Err(StepRefusal::new(
+                "You cannot approve your own plan.",
+                way_out,
+            ));
         }
         Ok(())
     }
 
-    /// Makes the checks of this verdict that need no look-up.
-    pub fn may_decide(&self, request: &ApprovalRequest, context: &Context) -> Result<(), Refused> {
+    /// Runs the checks for approving, refusing or withdrawing a request that need no provider look-up.
+    pub fn precheck_approval_request(
+        &self,
+        request: &ApprovalRequest,
+        context: &Context,
+    ) -> Result<(), StepRefusal> {
         match self.verdict {
-            Verdict::Approve | Verdict::Refuse => Self::precheck(request, context),
-            Verdict::Withdraw => Ok(()),
+            ApprovalVerdict::Approve | ApprovalVerdict::Refuse => {
+                Self::check_not_own_request(request, context)
+            }
+            ApprovalVerdict::Withdraw => Ok(()),
         }
     }
 
-    /// Returns the decision on one request. For an approval, `facts` must hold the approver's own look-up.
-    pub fn action(
+    /// Returns the action that approves, refuses or withdraws one request. For an approval, `facts` must hold the
+    /// approver's own provider look-up.
+    pub fn action_for_request(
         &self,
         request: &ApprovalRequest,
-        facts: &RecordFacts,
+        facts: &RecordWithHistory,
         context: &Context,
-    ) -> Result<ApprovalAction, Refused> {
+    ) -> Result<ApprovalAction, StepRefusal> {
         match self.verdict {
-            Verdict::Refuse => return approval::refuse(request, &self.reason, context, facts.at),
-            Verdict::Withdraw => return approval::withdraw(request, &self.reason, context),
-            Verdict::Approve => {}
+            ApprovalVerdict::Refuse => {
+                return approval::refuse_approval_request(request, &self.reason, context, facts.at);
+            }
+            ApprovalVerdict::Withdraw => {
+                return approval::withdraw_approval_request(request, &self.reason, context);
+            }
+            ApprovalVerdict::Approve => {}
         }
         // The confirmation of all requests takes the place of this request's phrase.
-        let phrase = approval::approvable(request, facts, context)?;
+        let phrase = approval::approval_phrase(request, facts, context)?;
         let input = OperatorInput {
             reason: self.reason.clone(),
-            phrase: phrase.shown().to_owned(),
+            phrase: phrase.display_text().to_owned(),
             ..OperatorInput::default()
         };
-        approval::approve(request, facts, &input, context)
+        approval::approve_request(request, facts, &input, context)
     }
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Proposal;
-use crate::action::step_label;
-use crate::approval::Need;
+use super::ProposedRecoveryStep;
+use crate::action::recovery_step_label;
+use crate::approval::ApprovalNeed;
 use crate::payment_state::PaymentState;
 use payments::money::{Money, Totals};
 
-/// The number of payments that are named for each kind of exception.
-const EXAMPLES: usize = 3;
+/// The maximum number of example payments that a plan summary lists for each group of excluded payments.
+const MAX_EXAMPLES_PER_GROUP: usize = 3;
 
 /// The payments that have the same step, and for an exception also the same state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Subtotal {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summary {
+pub struct PlanSummary {
     pub planned: Vec<Subtotal>,
     /// The payments that were looked up and are not part of the plan.
     pub exceptions: Vec<Subtotal>,
@@ -43,8 +43,8 @@ pub struct Summary {
 }
 
 impl Subtotal {
-    /// Counts a payment in the subtotal of its step, and returns that subtotal.
-    pub(super) fn add<'a>(
+    /// Adds a payment to the subtotal of its recovery step, and returns that subtotal.
+    pub(super) fn add_payment<'a>(
         all: &'a mut Vec<Self>,
         (step, state): (&str, Option<PaymentState>),
         money: Option<&Money>,
@@ -67,18 +67,18 @@ impl Subtotal {
         Some(subtotal)
     }
 
-    /// Names the state of these payments, or else their step.
+    /// Returns the label of these payments' state, or else of their recovery step.
     pub fn label(&self) -> &str {
         match (self.state, self.step.as_str()) {
             (Some(state), _) => state.label(),
             (None, "wait") => "must wait",
             (None, "refuse") => "need a person",
-            (None, step) => step_label(step),
+            (None, step) => recovery_step_label(step),
         }
     }
 
-    /// Returns the count, the step and the money as one row of a table.
-    pub fn row(&self) -> String {
+    /// Formats the payment count, the recovery step and the total amount as one row of a table.
+    pub fn table_row(&self) -> String {
         format!(
             "{:>6}  {:<24} {}",
             self.count,
@@ -87,7 +87,7 @@ impl Subtotal {
         )
     }
 
-    /// Formats the money, and says how many amounts it leaves out.
+    /// Formats the total amount, and says how many payments it leaves out because their amount is not known.
     pub fn money_text(&self) -> String {
         match self.unpriced {
             0 => self.money.to_string(),
@@ -97,38 +97,39 @@ impl Subtotal {
     }
 }
 
-impl Summary {
-    pub fn of(proposals: &[Proposal]) -> Self {
+impl PlanSummary {
+    pub fn from_proposals(proposals: &[ProposedRecoveryStep]) -> Self {
         let planned = proposals.iter().filter(|one| one.planned.is_some());
         let mut summary = Self {
-            reasons_for_approval: distinct_reasons(planned.map(|one| &one.approval)),
+            reasons_for_approval: distinct_approval_reasons(planned.map(|one| &one.approval)),
             ..Self::default()
         };
         for proposal in proposals {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
-                Subtotal::add(&mut summary.planned, (proposal.step, None), money);
-                summary.needing_approval += usize::from(proposal.approval != Need::No);
+                Subtotal::add_payment(&mut summary.planned, (proposal.step, None), money);
+                summary.needing_approval += usize::from(proposal.approval != ApprovalNeed::No);
                 if summary.command.is_none() {
-                    summary.command =
-                        crate::plan::promised_command(&step.promises).map(ToString::to_string);
+                    summary.command = crate::plan::planned_external_command(&step.promises)
+                        .map(ToString::to_string);
                 }
-            } else if let Some(subtotal) = Subtotal::add(
+            } else if let Some(subtotal) = Subtotal::add_payment(
                 &mut summary.exceptions,
                 (proposal.step, proposal.state),
                 money,
-            ) && subtotal.examples.len() < EXAMPLES
+            ) && subtotal.examples.len() < MAX_EXAMPLES_PER_GROUP
             {
                 subtotal
                     .examples
-                    .push(format!("{}: {}", proposal.name(), proposal.why));
+                    .push(format!("{}: {}", proposal.payment_label(), proposal.why));
             }
         }
         summary
     }
 
-    /// Returns the exceptions with one subtotal for each step, whatever their states.
-    pub fn exceptions_by_step(&self) -> Vec<Subtotal> {
+    /// Returns the payments that are excluded from the plan, with one subtotal for each recovery step, whatever their
+    /// states.
+    pub fn excluded_subtotals_by_step(&self) -> Vec<Subtotal> {
         let mut merged: BTreeMap<&str, Subtotal> = BTreeMap::new();
         for one in &self.exceptions {
             let sum = merged.entry(&one.step).or_default();
@@ -141,25 +142,27 @@ impl Summary {
     }
 
     /// Returns the number of planned steps, and their money.
-    pub fn total(&self) -> (usize, Totals) {
-        total(&self.planned)
+    pub fn planned_count_and_amount(&self) -> (usize, Totals) {
+        sum_subtotals(&self.planned)
     }
 }
 
 /// Returns one example of each reason for approval. Reasons that differ only in their amounts count as one.
-pub(super) fn distinct_reasons<'n>(needs: impl Iterator<Item = &'n Need>) -> Vec<String> {
+pub(super) fn distinct_approval_reasons<'n>(
+    needs: impl Iterator<Item = &'n ApprovalNeed>,
+) -> Vec<String> {
     let mut reasons = BTreeMap::new();
     for need in needs {
-        if let Need::Yes(why) = need {
+        if let ApprovalNeed::Yes(why) = need {
             let words: String = why.chars().filter(|one| one.is_alphabetic()).collect();
             reasons.entry(words).or_insert_with(|| why.clone());
         }
     }
-    reasons.into_values().take(EXAMPLES).collect()
+    reasons.into_values().take(MAX_EXAMPLES_PER_GROUP).collect()
 }
 
 /// Returns the number of payments in these subtotals, and their money.
-pub(super) fn total(subtotals: &[Subtotal]) -> (usize, Totals) {
+pub(super) fn sum_subtotals(subtotals: &[Subtotal]) -> (usize, Totals) {
     let count = subtotals.iter().map(|one| one.count).sum();
     (
         count,

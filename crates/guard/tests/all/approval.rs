@@ -1,35 +1,44 @@
 use crate::samples::approval_of;
 use guard::action::{Change, Request};
 use guard::approval::*;
-use guard::plan::{OperatorInput, Plan, draw};
+use guard::plan::{OperatorInput, Plan, make_plan};
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordFacts;
-use guard::samples::record_facts;
+use guard::record_facts::RecordWithHistory;
+use guard::samples::sample_record_with_look_ups;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{Class, Evidence, IN_REPORTS, LookupStep};
+use payments::evidence::{Class, Evidence, LookupStep, SETTLEMENT_LOOKUP_STEP_PREFIX};
 use payments::ids::{Operator, RecordId, Version};
 use payments::money::Money;
 use payments::policy::{Context, Policy};
-use payments::samples::{context, found, hit, nothing, now, stuck};
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, lookup_with_charges, sample_now,
+    sample_operator_context, stuck_record_detail,
+};
 use payments::time::{Now, Seconds};
 
 fn absent() -> Vec<Evidence> {
-    vec![nothing(5), nothing(400)]
+    vec![empty_lookup(5), empty_lookup(400)]
 }
 
-fn facts() -> RecordFacts {
-    record_facts(stuck(), absent())
+fn facts() -> RecordWithHistory {
+    sample_record_with_look_ups(stuck_record_detail(), absent())
 }
 
 fn plan() -> Plan {
-    draw(Request::Resume, &facts(), &context(), Now(now())).unwrap()
+    make_plan(
+        Request::Resume,
+        &facts(),
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap()
 }
 
 fn operator_input() -> OperatorInput {
     OperatorInput {
         reason: "two look-ups found nothing".to_owned(),
         ticket: "INC-2291".to_owned(),
-        phrase: plan().phrase().shown().to_owned(),
+        phrase: plan().confirmation_phrase().display_text().to_owned(),
         ..OperatorInput::default()
     }
 }
@@ -39,22 +48,22 @@ fn lee() -> Context {
     Context {
         operator: Operator::new("lee"),
         role: "ops_lee".to_owned(),
-        ..context()
+        ..sample_operator_context()
     }
 }
 
 /// What lee's console reads after lee's own look-up.
-fn lees(mut evidence: Vec<Evidence>) -> RecordFacts {
+fn lees(mut evidence: Vec<Evidence>) -> RecordWithHistory {
     for one in evidence.iter_mut().take(1) {
         one.operator = Operator::new("lee");
     }
-    record_facts(stuck(), evidence)
+    sample_record_with_look_ups(stuck_record_detail(), evidence)
 }
 
 /// What lee types to approve.
 fn approval_input(request: &ApprovalRequest) -> OperatorInput {
-    let phrase = approvable(request, &lees(absent()), &lee());
-    let phrase = phrase.map_or_else(|_| String::new(), |phrase| phrase.shown().to_owned());
+    let phrase = approval_phrase(request, &lees(absent()), &lee());
+    let phrase = phrase.map_or_else(|_| String::new(), |phrase| phrase.display_text().to_owned());
     OperatorInput {
         reason: "agreed".to_owned(),
         phrase,
@@ -64,9 +73,21 @@ fn approval_input(request: &ApprovalRequest) -> OperatorInput {
 
 #[test]
 fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_production() {
-    let mut facts = record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])]);
-    let adopt = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
-    let production = context().environment;
+    let mut facts = sample_record_with_look_ups(
+        stuck_record_detail(),
+        vec![lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+        )],
+    );
+    let adopt = make_plan(
+        Request::Resume,
+        &facts,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap();
+    let production = sample_operator_context().environment;
     let staging = Environment {
         name: "staging".to_owned(),
         kind: EnvironmentKind::Staging,
@@ -80,23 +101,23 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
     };
     assert_eq!(
         need(&production, &limits(vec![Money::new(12_841, "EUR")])),
-        Need::No
+        ApprovalNeed::No
     );
     assert!(matches!(
         need(&production, &limits(vec![Money::new(12_840, "EUR")])),
-        Need::Yes(_)
+        ApprovalNeed::Yes(_)
     ));
     assert!(
         matches!(
             need(&production, &limits(vec![Money::new(99_999, "USD")])),
-            Need::Yes(_)
+            ApprovalNeed::Yes(_)
         ),
         "no limit for EUR"
     );
-    assert_eq!(need(&staging, &limits(vec![])), Need::No);
+    assert_eq!(need(&staging, &limits(vec![])), ApprovalNeed::No);
     assert!(matches!(
         approval_needed(plan().change(), &facts, &staging, &limits(vec![])),
-        Need::Yes(_)
+        ApprovalNeed::Yes(_)
     ));
     facts.detail.record.money = None;
     let unknown = approval_needed(
@@ -106,14 +127,14 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
         &limits(vec![Money::new(12_841, "EUR")]),
     );
     assert!(
-        matches!(unknown, Need::Yes(_)),
+        matches!(unknown, ApprovalNeed::Yes(_)),
         "an unknown amount is not a small one"
     );
 }
 
 fn from_report() -> LookupStep {
     LookupStep {
-        asked: format!("{IN_REPORTS}, line of ch_1"),
+        asked: format!("{SETTLEMENT_LOOKUP_STEP_PREFIX}, line of ch_1"),
         answered: String::new(),
         body_sha256: None,
         retry_after_s: None,
@@ -130,55 +151,83 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
         kind: EnvironmentKind::Staging,
     };
     let need = |change: fn(&mut Evidence)| {
-        let mut evidence = found(5, vec![hit("ch_1", Class::Succeeded)]);
-        let before = record_facts(stuck(), vec![evidence.clone()]);
-        let adopt = draw(Request::Resume, &before, &context(), Now(now())).unwrap();
+        let mut evidence =
+            lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
+        let before = sample_record_with_look_ups(stuck_record_detail(), vec![evidence.clone()]);
+        let adopt = make_plan(
+            Request::Resume,
+            &before,
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
+        .unwrap();
         change(&mut evidence);
         approval_needed(
             adopt.change(),
-            &record_facts(stuck(), vec![evidence]),
+            &sample_record_with_look_ups(stuck_record_detail(), vec![evidence]),
             &staging,
             &Policy::default(),
         )
     };
-    assert_eq!(need(|_| ()), Need::No);
+    assert_eq!(need(|_| ()), ApprovalNeed::No);
     assert!(
-        matches!(need(|one| one.disputed = Some("kim".to_owned())), Need::Yes(why) if why.contains("disputed"))
+        matches!(need(|one| one.disputed = Some("kim".to_owned())), ApprovalNeed::Yes(why) if why.contains("disputed"))
     );
     assert!(
-        matches!(need(|one| one.steps = vec![from_report()]), Need::Yes(why) if why.contains("not asked"))
+        matches!(need(|one| one.steps = vec![from_report()]), ApprovalNeed::Yes(why) if why.contains("not asked"))
     );
 }
 
 #[test]
 fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
     let asked = plan()
-        .ask(&facts(), &operator_input(), &context(), Now(now()))
+        .request_approval(
+            &facts(),
+            &operator_input(),
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
         .unwrap();
-    let order = asked.order();
+    let order = asked.database_command();
     assert_eq!((order.action, order.for_action), ("ask", Some("hand_back")));
-    assert_eq!(order.plan.as_deref(), Some(&plan().stored()));
+    assert_eq!(order.plan.as_deref(), Some(&plan().to_stored_plan()));
     let kept: StoredPlan =
-        serde_json::from_value(serde_json::to_value(plan().stored()).unwrap()).unwrap();
-    assert_eq!(kept, plan().stored());
+        serde_json::from_value(serde_json::to_value(plan().to_stored_plan()).unwrap()).unwrap();
+    assert_eq!(kept, plan().to_stored_plan());
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
-    let yes = approve(&request, &lees(absent()), &approval_input(&request), &lee()).unwrap();
+    let yes =
+        approve_request(&request, &lees(absent()), &approval_input(&request), &lee()).unwrap();
     assert_eq!(
-        (yes.order().verdict, yes.order().request),
+        (
+            yes.database_command().verdict,
+            yes.database_command().request
+        ),
         (Some("approved"), Some(request.number))
     );
-    assert_eq!(yes.order().evidence_id, absent()[0].id);
+    assert_eq!(yes.database_command().evidence_id, absent()[0].id);
     let mut facts = facts();
     facts.approvals = vec![approval_of(&plan(), ApprovalState::Approved, 60)];
     let armed = plan()
-        .arm(&facts, &operator_input(), &context(), Now(now()))
+        .authorise(
+            &facts,
+            &operator_input(),
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
         .unwrap();
-    assert_eq!(armed.order().approval, Some(request.number));
-    assert_eq!(armed.order().key_retention_s, Some(86_400));
-    assert!(armed.order().proof_id.is_some() && armed.order().incident.is_none());
+    assert_eq!(armed.database_command().approval, Some(request.number));
+    assert_eq!(armed.database_command().key_retention_s, Some(86_400));
+    assert!(
+        armed.database_command().proof_id.is_some() && armed.database_command().incident.is_none()
+    );
     assert!(
         plan()
-            .ask(&facts, &operator_input(), &context(), Now(now()))
+            .request_approval(
+                &facts,
+                &operator_input(),
+                &sample_operator_context(),
+                Now(sample_now())
+            )
             .is_err(),
         "it is approved already"
     );
@@ -186,7 +235,7 @@ fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
 
 #[test]
 fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
-    type Spoil = fn(&mut ApprovalRequest, &mut RecordFacts, &mut Context);
+    type Spoil = fn(&mut ApprovalRequest, &mut RecordWithHistory, &mut Context);
     let spoils: [(&str, Spoil); 16] = [
         ("the asker", |_, _, context| {
             context.operator = Operator::new("Dana ");
@@ -195,7 +244,7 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
             context.role = "ops_dana".to_owned();
         }),
         ("too late", |request, _, _| {
-            request.expires_at = Seconds(1).before(now());
+            request.expires_at = Seconds(1).before(sample_now());
         }),
         ("answered already", |request, _, _| {
             request.state = ApprovalState::Refused;
@@ -248,7 +297,11 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
             facts.evidence = absent();
         }),
         ("a look-up that says otherwise", |_, facts, _| {
-            facts.evidence = lees(vec![found(5, vec![hit("ch_1", Class::Succeeded)])]).evidence;
+            facts.evidence = lees(vec![lookup_with_charges(
+                5,
+                vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+            )])
+            .evidence;
         }),
     ];
     for (what, spoil) in spoils {
@@ -259,7 +312,7 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
         );
         spoil(&mut request, &mut facts, &mut context);
         let typed = approval_input(&request);
-        let refused = approve(&request, &facts, &typed, &context);
+        let refused = approve_request(&request, &facts, &typed, &context);
         assert!(refused.is_err(), "{what} must refuse the approval");
         let refused = refused.unwrap_err();
         assert!(
@@ -273,20 +326,28 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
 fn a_no_needs_neither_reason_nor_look_up_and_taking_back_is_the_askers() {
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
     assert_eq!(
-        refuse(&request, "", &lee(), now()).unwrap().order().verdict,
+        refuse_approval_request(&request, "", &lee(), sample_now())
+            .unwrap()
+            .database_command()
+            .verdict,
         Some("refused")
     );
-    assert!(refuse(&request, "", &context(), now()).is_err());
+    assert!(
+        refuse_approval_request(&request, "", &sample_operator_context(), sample_now()).is_err()
+    );
     assert_eq!(
-        withdraw(&request, "", &context()).unwrap().order().action,
+        withdraw_approval_request(&request, "", &sample_operator_context())
+            .unwrap()
+            .database_command()
+            .action,
         "withdraw"
     );
-    assert!(withdraw(&request, "", &lee()).is_err());
+    assert!(withdraw_approval_request(&request, "", &lee()).is_err());
     assert!(
-        withdraw(
+        withdraw_approval_request(
             &approval_of(&plan(), ApprovalState::Approved, 60),
             "",
-            &context()
+            &sample_operator_context()
         )
         .is_err()
     );
@@ -296,24 +357,34 @@ fn a_no_needs_neither_reason_nor_look_up_and_taking_back_is_the_askers() {
 fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
     let dear = Context {
         policy: Policy::default(),
-        ..context()
+        ..sample_operator_context()
     };
-    let found = record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])]);
-    let adopt = || draw(Request::Resume, &found, &dear, Now(now())).unwrap();
+    let found = sample_record_with_look_ups(
+        stuck_record_detail(),
+        vec![lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+        )],
+    );
+    let adopt = || make_plan(Request::Resume, &found, &dear, Now(sample_now())).unwrap();
     let arm = |age: u64, incident: &str| {
         let mut facts = found.clone();
         facts.approvals = vec![approval_of(&adopt(), ApprovalState::Waiting, age)];
         let operator_input = OperatorInput {
-            phrase: adopt().phrase().shown().to_owned(),
+            phrase: adopt().confirmation_phrase().display_text().to_owned(),
             incident: incident.to_owned(),
             ..operator_input()
         };
-        adopt().arm(&facts, &operator_input, &dear, Now(now()))
+        adopt().authorise(&facts, &operator_input, &dear, Now(sample_now()))
     };
     assert!(arm(599, "INC-1").is_err());
     assert!(arm(601, " ").is_err());
     assert_eq!(
-        arm(601, "INC-1").unwrap().order().incident.as_deref(),
+        arm(601, "INC-1")
+            .unwrap()
+            .database_command()
+            .incident
+            .as_deref(),
         Some("INC-1")
     );
     let mut facts = facts();
@@ -324,7 +395,12 @@ fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
     };
     assert!(
         plan()
-            .arm(&facts, &operator_input, &context(), Now(now()))
+            .authorise(
+                &facts,
+                &operator_input,
+                &sample_operator_context(),
+                Now(sample_now())
+            )
             .is_err(),
         "never for what may charge"
     );
@@ -334,7 +410,7 @@ fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
 fn a_yes_is_typed_and_is_not_the_phrase_of_the_act() {
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
     let act = operator_input();
-    assert!(approve(&request, &lees(absent()), &act, &lee()).is_err());
+    assert!(approve_request(&request, &lees(absent()), &act, &lee()).is_err());
     let typed = approval_input(&request);
     assert_eq!(typed.phrase, format!("approve {}", act.phrase));
 }
@@ -344,7 +420,7 @@ fn where_the_second_person_stands_follows_the_newest_request_that_counts() {
     let standing = |requests: Vec<ApprovalRequest>| {
         let mut facts = facts();
         facts.approvals = requests;
-        plan().standing(&facts, &context())
+        plan().approval_status(&facts, &sample_operator_context())
     };
     let one = |state| approval_of(&plan(), state, 60);
     assert!(matches!(
@@ -367,7 +443,7 @@ fn where_the_second_person_stands_follows_the_newest_request_that_counts() {
         ApprovalState::Used,
     ] {
         let request = one(over);
-        assert!(!request.outcome_text().is_empty() && !request.next_step_text().is_empty());
+        assert!(!request.outcome_text().is_empty() && !request.advice_for_requester().is_empty());
         assert!(
             matches!(
                 standing(vec![request]),

@@ -2,28 +2,31 @@
 
 use crate::samples::requested_retry;
 use guard::approval::*;
-use guard::plan_line::ReadBack;
-use guard::record_facts::RecordFacts;
-use guard::samples::record_facts;
+use guard::plan_line::EffectCheckResult;
+use guard::record_facts::RecordWithHistory;
+use guard::samples::sample_record_with_look_ups;
 use payments::evidence::{Class, LookupOutcome};
 use payments::ids::{Attempt, ProviderRef};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
-use payments::samples::{ago, asked, found, hit, nothing, stuck};
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, lookup_with_charges, lookup_with_outcome,
+    seconds_before_sample_now, stuck_record_detail,
+};
 
 /// The record as a recoverer that charged leaves it.
-fn finished() -> RecordFacts {
-    let mut detail = stuck();
+fn finished() -> RecordWithHistory {
+    let mut detail = stuck_record_detail();
     detail.record.status = RecordStatus::Done;
     detail.record.payment_status = Some(PaymentStatus::Succeeded);
     detail.record.provider_ref = Some(ProviderRef::new("ch_1"));
     detail.record.attempt = Some(Attempt(2));
     detail.response_code = Some(201);
-    record_facts(detail, vec![nothing(90)])
+    sample_record_with_look_ups(detail, vec![empty_lookup(90)])
 }
 
-fn reported(after: &RecordFacts) -> Vec<ReadBack> {
-    retry_result(
+fn reported(after: &RecordWithHistory) -> Vec<EffectCheckResult> {
+    verify_retry_result(
         &requested_retry(guard::approval::request::ResumeState::Finished, 60),
         after,
     )
@@ -36,10 +39,10 @@ fn reported(after: &RecordFacts) -> Vec<ReadBack> {
 fn finished_is_believed_only_as_far_as_it_is_read_back() {
     let lines = reported(&finished());
     let [
-        ReadBack::Yes(attempt),
-        ReadBack::NotKnown(charges),
-        ReadBack::Yes(payment),
-        ReadBack::Yes(done),
+        EffectCheckResult::Yes(attempt),
+        EffectCheckResult::NotKnown(charges),
+        EffectCheckResult::Yes(payment),
+        EffectCheckResult::Yes(done),
     ] = lines.as_slice()
     else {
         panic!("{lines:?}");
@@ -52,15 +55,15 @@ fn finished_is_believed_only_as_far_as_it_is_read_back() {
         charges.contains("ch_1 is stored")
             && payment.contains("SUCCEEDED, EUR 128.40, charge ch_1")
     );
-    let open = reported(&record_facts(stuck(), vec![]));
+    let open = reported(&sample_record_with_look_ups(stuck_record_detail(), vec![]));
     assert!(
         matches!(
             open.as_slice(),
             [
-                ReadBack::No(_),
-                ReadBack::NotKnown(_),
-                ReadBack::NotKnown(_),
-                ReadBack::No(_)
+                EffectCheckResult::No(_),
+                EffectCheckResult::NotKnown(_),
+                EffectCheckResult::NotKnown(_),
+                EffectCheckResult::No(_)
             ]
         ),
         "{open:?}"
@@ -69,45 +72,72 @@ fn finished_is_believed_only_as_far_as_it_is_read_back() {
 
 #[test]
 fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
-    let with = |evidence| RecordFacts {
+    let with = |evidence| RecordWithHistory {
         evidence: vec![evidence],
         ..finished()
     };
     let charges = |evidence| reported(&with(evidence)).remove(1);
     assert!(matches!(
-        charges(found(5, vec![hit("ch_1", Class::Succeeded)])),
-        ReadBack::Yes(_)
+        charges(lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment("ch_1", Class::Succeeded)]
+        )),
+        EffectCheckResult::Yes(_)
     ));
     assert!(
         matches!(
-            charges(found(70, vec![hit("ch_1", Class::Succeeded)])),
-            ReadBack::NotKnown(_)
+            charges(lookup_with_charges(
+                70,
+                vec![charge_of_sample_payment("ch_1", Class::Succeeded)]
+            )),
+            EffectCheckResult::NotKnown(_)
         ),
         "asked before"
     );
-    let two = vec![hit("ch_1", Class::Succeeded), hit("ch_2", Class::Succeeded)];
-    assert!(matches!(charges(found(5, two)), ReadBack::No(_)));
+    let two = vec![
+        charge_of_sample_payment("ch_1", Class::Succeeded),
+        charge_of_sample_payment("ch_2", Class::Succeeded),
+    ];
     assert!(matches!(
-        charges(found(5, vec![hit("ch_9", Class::Succeeded)])),
-        ReadBack::No(_)
+        charges(lookup_with_charges(5, two)),
+        EffectCheckResult::No(_)
+    ));
+    assert!(matches!(
+        charges(lookup_with_charges(
+            5,
+            vec![charge_of_sample_payment("ch_9", Class::Succeeded)]
+        )),
+        EffectCheckResult::No(_)
     ));
     assert!(
         matches!(
-            charges(found(5, vec![hit("ch_1", Class::Failed)])),
-            ReadBack::No(_)
+            charges(lookup_with_charges(
+                5,
+                vec![charge_of_sample_payment("ch_1", Class::Failed)]
+            )),
+            EffectCheckResult::No(_)
         ),
         "a success without money"
     );
-    let pending = vec![hit("ch_1", Class::Succeeded), hit("ch_2", Class::Pending)];
-    assert!(matches!(charges(found(5, pending)), ReadBack::NotKnown(_)));
-    assert!(matches!(charges(nothing(5)), ReadBack::NotKnown(_)));
+    let pending = vec![
+        charge_of_sample_payment("ch_1", Class::Succeeded),
+        charge_of_sample_payment("ch_2", Class::Pending),
+    ];
+    assert!(matches!(
+        charges(lookup_with_charges(5, pending)),
+        EffectCheckResult::NotKnown(_)
+    ));
+    assert!(matches!(
+        charges(empty_lookup(5)),
+        EffectCheckResult::NotKnown(_)
+    ));
     let unanswered = LookupOutcome::Unreachable {
         why: "timed out".to_owned(),
         retry_after_s: None,
     };
     assert!(matches!(
-        charges(asked(5, unanswered)),
-        ReadBack::NotKnown(_)
+        charges(lookup_with_outcome(5, unanswered)),
+        EffectCheckResult::NotKnown(_)
     ));
-    assert!(ago(5) > ago(60));
+    assert!(seconds_before_sample_now(5) > seconds_before_sample_now(60));
 }

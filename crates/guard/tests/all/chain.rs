@@ -6,8 +6,8 @@ use payments::ids::LogId;
 use proptest::prelude::*;
 
 /// A row that follows `before`, hashed as the database hashes it.
-fn after(before: Option<&ChainRow>, entry: &str, intent: Option<i64>) -> ChainRow {
-    let mut row = ChainRow {
+fn after(before: Option<&AuditChainRow>, entry: &str, intent: Option<i64>) -> AuditChainRow {
+    let mut row = AuditChainRow {
         id: LogId(before.map_or(0, |row| row.id.0) + 1),
         at: DateTime::from_timestamp(1_782_914_607, 0),
         entry: Some(entry.to_owned()),
@@ -29,39 +29,39 @@ fn after(before: Option<&ChainRow>, entry: &str, intent: Option<i64>) -> ChainRo
         prev_hash: Some(
             before
                 .and_then(|row| row.hash.clone())
-                .unwrap_or_else(|| Head::start().as_str().to_owned()),
+                .unwrap_or_else(|| ChainHeadHash::empty_log_hash().as_str().to_owned()),
         ),
         hash: None,
         whole: None,
     };
-    row.hash = row.computed();
+    row.hash = row.compute_hash();
     row
 }
 
-fn log(length: usize) -> Vec<ChainRow> {
-    let mut rows: Vec<ChainRow> = Vec::new();
+fn log(length: usize) -> Vec<AuditChainRow> {
+    let mut rows: Vec<AuditChainRow> = Vec::new();
     for _ in 0..length {
         rows.push(after(rows.last(), "event", None));
     }
     rows
 }
 
-fn walk(rows: &[ChainRow], noted: Option<&str>) -> Walked {
-    let mut walk = Walk::new(noted.map(|head| Head::parse(head).unwrap()));
+fn walk(rows: &[AuditChainRow], noted: Option<&str>) -> HashChainVerification {
+    let mut walk = HashChainVerifier::new(noted.map(|head| ChainHeadHash::parse(head).unwrap()));
     for row in rows {
-        walk.step(row);
+        walk.verify_next_row(row);
     }
     walk.finish()
 }
 
-fn first(rows: &[ChainRow]) -> (i64, Vec<Fault>) {
+fn first(rows: &[AuditChainRow]) -> (i64, Vec<HashChainFault>) {
     let broken = walk(rows, None).broken.expect("a break");
     (broken.id.0, broken.faults)
 }
 
 #[test]
 fn the_text_is_the_databases_writing() {
-    let text = after(None, "event", None).text();
+    let text = after(None, "event", None).hashed_text();
     assert_eq!(
         text,
         "[1, \"2026-07-01T14:03:27.000000Z\", \"event\", \"adopt\", \"shop-eu\", \"k\\\"1\\\"\\\\\\u0007\\u001f\u{7f}é\", \
@@ -76,15 +76,15 @@ fn an_intact_log_is_intact_and_its_heads_are_found() {
     assert!(walked.is_intact());
     assert_eq!(
         (walked.rows, walked.last, walked.noted),
-        (5, Some(LogId(5)), Noted::At(Some(LogId(3))))
+        (5, Some(LogId(5)), SavedHashMatch::At(Some(LogId(3))))
     );
     assert_eq!(Some(walked.head), rows[4].hash);
     assert_eq!(
-        walk(&[], Some(Head::start().as_str())).noted,
-        Noted::At(None)
+        walk(&[], Some(ChainHeadHash::empty_log_hash().as_str())).noted,
+        SavedHashMatch::At(None)
     );
     assert_eq!(
-        Head::start().as_str(),
+        ChainHeadHash::empty_log_hash().as_str(),
         "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
     );
 }
@@ -94,15 +94,15 @@ fn each_kind_of_tampering_names_its_first_row() {
     let rows = log(5);
     let mut altered = rows.clone();
     altered[2].reason = Some("another".to_owned());
-    assert_eq!(first(&altered), (3, vec![Fault::Altered]));
+    assert_eq!(first(&altered), (3, vec![HashChainFault::Altered]));
 
     let mut rehashed = altered.clone();
-    rehashed[2].hash = rehashed[2].computed();
+    rehashed[2].hash = rehashed[2].compute_hash();
     assert_eq!(
         first(&rehashed),
         (
             4,
-            vec![Fault::Unlinked {
+            vec![HashChainFault::Unlinked {
                 before: Some(LogId(3))
             }]
         )
@@ -112,7 +112,7 @@ fn each_kind_of_tampering_names_its_first_row() {
     removed.drain(1..3);
     assert_eq!(
         first(&removed),
-        (2, vec![Fault::Missing { up_to: LogId(3) }])
+        (2, vec![HashChainFault::Missing { up_to: LogId(3) }])
     );
     assert!(
         walk(&removed, None)
@@ -129,10 +129,10 @@ fn each_kind_of_tampering_names_its_first_row() {
         (
             2,
             vec![
-                Fault::Unlinked {
+                HashChainFault::Unlinked {
                     before: Some(LogId(1))
                 },
-                Fault::Altered
+                HashChainFault::Altered
             ]
         )
     );
@@ -144,12 +144,12 @@ fn each_kind_of_tampering_names_its_first_row() {
 
     let mut twice = rows.clone();
     twice.insert(2, rows[1].clone());
-    assert!(first(&twice).1.contains(&Fault::OutOfOrder));
+    assert!(first(&twice).1.contains(&HashChainFault::OutOfOrder));
 
     let mut zero = rows.clone();
     zero.insert(
         0,
-        ChainRow {
+        AuditChainRow {
             id: LogId(0),
             ..rows[0].clone()
         },
@@ -158,12 +158,12 @@ fn each_kind_of_tampering_names_its_first_row() {
 
     let mut unhashed = rows.clone();
     unhashed[3].hash = None;
-    assert_eq!(first(&unhashed), (4, vec![Fault::Altered]));
+    assert_eq!(first(&unhashed), (4, vec![HashChainFault::Altered]));
 
     let cut = walk(&rows[..4], rows[4].hash.as_deref());
     assert_eq!(
         (cut.broken.clone(), cut.noted, cut.is_intact()),
-        (None, Noted::Missing, false)
+        (None, SavedHashMatch::Missing, false)
     );
     assert!(
         walk(&rows[..4], None).is_intact(),
@@ -187,13 +187,17 @@ fn an_intent_is_open_until_its_outcome() {
 
 #[test]
 fn a_head_is_read_as_it_was_noted_or_not_at_all() {
-    let start = Head::start();
+    let start = ChainHeadHash::empty_log_hash();
     assert_eq!(
-        Head::parse(&format!(" {} ", start.as_str().to_uppercase())),
+        ChainHeadHash::parse(&format!(" {} ", start.as_str().to_uppercase())),
         Ok(start)
     );
     for wrong in ["", "e3b0", &"g".repeat(64), &"a".repeat(65)] {
-        assert_eq!(Head::parse(wrong), Err(NoHead), "{wrong}");
+        assert_eq!(
+            ChainHeadHash::parse(wrong),
+            Err(MalformedHashError),
+            "{wrong}"
+        );
     }
 }
 

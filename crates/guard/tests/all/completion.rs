@@ -1,16 +1,18 @@
 //! How the read-back of a step that only stores a decision is summed up.
 
 use crate::samples::requested_retry;
-use guard::approval::{DecisionKind, ResumeRequest, ResumeState, decision_result};
-use guard::plan_line::{PlanLine, ReadBack};
-use guard::record_facts::RecordFacts;
-use guard::samples::record_facts;
-use guard::saved_plan::Completion;
+use guard::approval::{
+    ResumeDecisionKind, ResumeRequest, ResumeState, verify_resume_decision_result,
+};
+use guard::plan_line::{EffectCheckResult, PlanLine};
+use guard::record_facts::RecordWithHistory;
+use guard::samples::sample_record_with_look_ups;
+use guard::saved_plan::PlanStepVerification;
 use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
-use payments::samples::stuck;
-use payments::terms::DirectWrites;
+use payments::samples::stuck_record_detail;
+use payments::terms::DirectWriteSupport;
 
 fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
     [
@@ -26,19 +28,19 @@ fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
 }
 
 /// The stuck record with decision 7, which adopts `ch_1`.
-fn decided(state: ResumeState) -> RecordFacts {
-    let mut facts = record_facts(stuck(), Vec::new());
+fn decided(state: ResumeState) -> RecordWithHistory {
+    let mut facts = sample_record_with_look_ups(stuck_record_detail(), Vec::new());
     facts.resumes.push(ResumeRequest {
-        action: DecisionKind::Adopt,
+        action: ResumeDecisionKind::Adopt,
         provider_ref: Some(ProviderRef::new("ch_1")),
         ..requested_retry(state, 0)
     });
     facts
 }
 
-fn waiting_text(after: &RecordFacts) -> String {
-    let completion = Completion::of(&promises(None), after);
-    let Completion::WaitingForService(text) = completion else {
+fn waiting_text(after: &RecordWithHistory) -> String {
+    let completion = PlanStepVerification::from_planned_effects(&promises(None), after);
+    let PlanStepVerification::WaitingForService(text) = completion else {
         panic!("{completion:?}");
     };
     text
@@ -56,7 +58,7 @@ fn an_open_decision_waits_for_the_service() {
 #[test]
 fn the_finish_section_is_named_where_direct_writes_are_possible() {
     let mut after = decided(ResumeState::Waiting);
-    after.detail.terms.direct_writes = DirectWrites::Possible {
+    after.detail.terms.direct_writes = DirectWriteSupport::Possible {
         schema: "shop".to_owned(),
     };
     assert!(waiting_text(&after).contains("[schemas.shop.finish]"));
@@ -65,8 +67,9 @@ fn the_finish_section_is_named_where_direct_writes_are_possible() {
 #[test]
 fn an_older_decision_does_not_confirm_the_step() {
     let after = decided(ResumeState::Waiting);
-    let completion = Completion::of(&promises(Some(ResumeId(7))), &after);
-    assert!(matches!(completion, Completion::NotKnown(_)));
+    let completion =
+        PlanStepVerification::from_planned_effects(&promises(Some(ResumeId(7))), &after);
+    assert!(matches!(completion, PlanStepVerification::NotKnown(_)));
 }
 
 #[test]
@@ -74,8 +77,11 @@ fn a_decision_that_the_service_has_carried_out_is_done_even_if_no_row_stores_the
     let mut after = decided(ResumeState::Finished);
     after.detail.record.status = RecordStatus::Done;
     after.detail.record.provider_ref = None;
-    let completion = Completion::of(&promises(None), &after);
-    assert!(matches!(completion, Completion::Done(_)), "{completion:?}");
+    let completion = PlanStepVerification::from_planned_effects(&promises(None), &after);
+    assert!(
+        matches!(completion, PlanStepVerification::Done(_)),
+        "{completion:?}"
+    );
 }
 
 #[test]
@@ -86,18 +92,19 @@ fn a_decision_that_ended_and_left_the_record_open_is_not_done() {
         ResumeState::Withdrawn,
         ResumeState::Expired,
     ] {
-        let completion = Completion::of(&promises(None), &decided(state));
-        assert!(matches!(completion, Completion::Contradicted(_)));
+        let completion =
+            PlanStepVerification::from_planned_effects(&promises(None), &decided(state));
+        assert!(matches!(completion, PlanStepVerification::Contradicted(_)));
     }
 }
 
 #[test]
 fn a_worker_that_reports_success_is_checked_against_the_rows() {
     let mut after = decided(ResumeState::Finished);
-    let confirmed = |after: &RecordFacts| -> Vec<bool> {
-        decision_result(&after.resumes[0], after)
+    let confirmed = |after: &RecordWithHistory| -> Vec<bool> {
+        verify_resume_decision_result(&after.resumes[0], after)
             .iter()
-            .map(|line| matches!(line.reported, ReadBack::Yes(_)))
+            .map(|line| matches!(line.reported, EffectCheckResult::Yes(_)))
             .collect()
     };
     assert_eq!(confirmed(&after), [false, false]);

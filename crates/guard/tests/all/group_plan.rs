@@ -1,28 +1,34 @@
 //! Which payments a group plan covers, what confirms it, and what it may arm.
 
-use guard::plan::{OperatorInput, Refused};
-use guard::record_facts::RecordFacts;
-use guard::samples::record_facts;
-use guard::saved_plan::{Confirmed, Next, Origin, Proposal, SavedPlan, Start, restrict_to_batch};
+use guard::plan::{OperatorInput, StepRefusal};
+use guard::record_facts::RecordWithHistory;
+use guard::samples::sample_record_with_look_ups;
+use guard::saved_plan::{
+    ConfirmedPlan, FirstOrContinuedRun, PlanOrigin, PlanStepNextAction, ProposedRecoveryStep,
+    SavedPlan, exclude_unbatchable_steps,
+};
 use payments::evidence::{Class, LookupOutcome, Observed};
 use payments::ids::{Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Version};
 use payments::money::Money;
 use payments::policy::Context;
 use payments::record::RecordStatus;
-use payments::samples::{context, found, hit, nothing, now, stuck};
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, lookup_with_charges, sample_now,
+    sample_operator_context, stuck_record_detail,
+};
 use payments::time::{Now, Seconds};
 use proptest::prelude::*;
 
 /// The `nth` stuck record over `money`, with a look-up that found its own charge captured.
-fn facts(nth: usize, money: &Money) -> RecordFacts {
-    let mut detail = stuck();
+fn facts(nth: usize, money: &Money) -> RecordWithHistory {
+    let mut detail = stuck_record_detail();
     let id = RecordId::new("shop-eu", format!("key-{nth:03}"));
     detail.record.payment = Some(PaymentId::new(format!("pay_{nth}")));
     detail.record.order = Some(OrderId::new(format!("ord_{nth}")));
     detail.record.version = Version::new(format!("{nth:064x}"));
     detail.record.money = Some(money.clone());
     detail.provider_key = Some(ProviderKey::new(format!("pay:{id}")));
-    let mut charge = hit(&format!("ch_{nth}"), Class::Succeeded);
+    let mut charge = charge_of_sample_payment(&format!("ch_{nth}"), Class::Succeeded);
     charge.reference.clone_from(&detail.record.payment);
     charge.order.clone_from(&detail.record.order);
     charge.provider_key.clone_from(&detail.provider_key);
@@ -30,35 +36,39 @@ fn facts(nth: usize, money: &Money) -> RecordFacts {
     charge.money.captured = Some(money.minor);
     money.currency.code().clone_into(&mut charge.money.currency);
     detail.record.id = id;
-    record_facts(detail, vec![found(9, vec![charge])])
+    sample_record_with_look_ups(detail, vec![lookup_with_charges(9, vec![charge])])
 }
 
-fn euros(count: usize) -> Vec<RecordFacts> {
+fn euros(count: usize) -> Vec<RecordWithHistory> {
     (0..count)
         .map(|nth| facts(nth, &Money::new(100 + i64::try_from(nth).unwrap(), "EUR")))
         .collect()
 }
 
-fn charge(facts: &mut RecordFacts) -> &mut Observed {
+fn charge(facts: &mut RecordWithHistory) -> &mut Observed {
     let LookupOutcome::Found { observed, .. } = &mut facts.evidence[0].outcome else {
         panic!("the look-up found no charge")
     };
     &mut observed[0]
 }
 
-fn plan(all: &[RecordFacts]) -> SavedPlan {
-    let context = context();
-    let propose = |facts: &RecordFacts| match facts.evidence.first() {
-        Some(look_up) => Proposal::new(facts.clone(), look_up.clone(), &context, Now(now())),
-        None => Proposal::without_look_up(facts.clone(), "No adapter.", &context),
+fn plan(all: &[RecordWithHistory]) -> SavedPlan {
+    let context = sample_operator_context();
+    let propose = |facts: &RecordWithHistory| match facts.evidence.first() {
+        Some(look_up) => {
+            ProposedRecoveryStep::new(facts.clone(), look_up.clone(), &context, Now(sample_now()))
+        }
+        None => {
+            ProposedRecoveryStep::without_provider_look_up(facts.clone(), "No adapter.", &context)
+        }
     };
-    let mut proposals: Vec<Proposal> = all.iter().map(propose).collect();
-    restrict_to_batch(&mut proposals);
+    let mut proposals: Vec<ProposedRecoveryStep> = all.iter().map(propose).collect();
+    exclude_unbatchable_steps(&mut proposals);
     SavedPlan::new(
-        Origin::new("shop", &context),
+        PlanOrigin::new("shop", &context),
         &proposals,
         &context,
-        Now(now()),
+        Now(sample_now()),
     )
 }
 
@@ -77,24 +87,35 @@ fn operator_input(plan: &SavedPlan) -> OperatorInput {
     OperatorInput {
         reason: "look-ups show them captured".to_owned(),
         ticket: "INC-2291".to_owned(),
-        phrase: plan.phrase(&context()).shown().to_owned(),
+        phrase: plan
+            .confirmation_phrase(&sample_operator_context())
+            .display_text()
+            .to_owned(),
         ..OperatorInput::default()
     }
 }
 
-fn confirmed(plan: SavedPlan) -> Confirmed {
+fn confirmed(plan: SavedPlan) -> ConfirmedPlan {
     let operator_input = operator_input(&plan);
-    plan.confirm_by_phrase(operator_input, &context(), Now(now()))
-        .unwrap()
+    plan.confirm_by_phrase(
+        operator_input,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap()
 }
 
-fn next(plan: &Confirmed, nth: usize, facts: &RecordFacts) -> Result<Next, Refused> {
+fn next(
+    plan: &ConfirmedPlan,
+    nth: usize,
+    facts: &RecordWithHistory,
+) -> Result<PlanStepNextAction, StepRefusal> {
     plan.next(
         &plan.steps()[nth],
         facts,
-        Start::First,
-        &context(),
-        Now(now()),
+        FirstOrContinuedRun::First,
+        &sample_operator_context(),
+        Now(sample_now()),
     )
 }
 
@@ -103,7 +124,9 @@ fn the_phrase_sums_each_currency_separately() {
     let mut all = euros(2);
     all.push(facts(7, &Money::new(1_200, "JPY")));
     assert_eq!(
-        plan(&all).phrase(&context()).shown(),
+        plan(&all)
+            .confirmation_phrase(&sample_operator_context())
+            .display_text(),
         "prod 3 EUR 2.01 JPY 1200"
     );
 }
@@ -112,10 +135,10 @@ fn the_phrase_sums_each_currency_separately() {
 fn a_step_that_may_charge_or_has_no_fresh_look_up_is_an_exception() {
     let mut all = euros(6);
     all[1].evidence.clear();
-    all[2].evidence = vec![found(400, vec![])];
+    all[2].evidence = vec![lookup_with_charges(400, vec![])];
     charge(&mut all[3]).class = Class::Failed;
     charge(&mut all[3]).money.captured = Some(0);
-    all[4].evidence = vec![nothing(5), nothing(400)];
+    all[4].evidence = vec![empty_lookup(5), empty_lookup(400)];
     all[5].evidence[0].operator = Operator::new("lee");
     let plan = plan(&all);
     assert_eq!(steps(&plan), [("key-000", "adopt"), ("key-003", "fail")]);
@@ -171,12 +194,23 @@ fn only_the_whole_phrase_in_time_by_the_same_person_arms_a_step() {
     let all = euros(2);
     for (spoiled, spoil) in cases {
         let plan = plan(&all);
-        let (mut operator_input, mut context, mut at) =
-            (operator_input(&plan), context(), Now(now()));
+        let (mut operator_input, mut context, mut at) = (
+            operator_input(&plan),
+            sample_operator_context(),
+            Now(sample_now()),
+        );
         spoil(&mut operator_input, &mut context, &mut at);
         let next = plan
             .confirm_by_phrase(operator_input, &context, at)
-            .and_then(|plan| plan.next(&plan.steps()[0], &all[0], Start::First, &context, at));
+            .and_then(|plan| {
+                plan.next(
+                    &plan.steps()[0],
+                    &all[0],
+                    FirstOrContinuedRun::First,
+                    &context,
+                    at,
+                )
+            });
         assert_eq!(next.is_ok(), spoiled == "nothing", "{spoiled}");
     }
 }
@@ -190,9 +224,12 @@ fn a_step_over_the_limit_is_sent_for_approval_and_the_others_are_armed() {
     let plan = confirmed(plan(&all));
     assert!(matches!(
         next(&plan, 0, &all[0]),
-        Ok(Next::RequestApproval(_))
+        Ok(PlanStepNextAction::RequestApproval(_))
     ));
-    assert!(matches!(next(&plan, 1, &all[1]), Ok(Next::Act(_))));
+    assert!(matches!(
+        next(&plan, 1, &all[1]),
+        Ok(PlanStepNextAction::Act(_))
+    ));
 }
 
 proptest! {
@@ -206,7 +243,7 @@ proptest! {
             let mut facts = facts(nth, &Money::new(*minor, "EUR"));
             match spoil {
                 0 => facts.evidence.clear(),
-                1 => facts.detail.record.lease.until = Some(Seconds(60).after(now())),
+                1 => facts.detail.record.lease.until = Some(Seconds(60).after(sample_now())),
                 2 => facts.detail.record.status = RecordStatus::Done,
                 _ => sum += minor,
             }
@@ -220,7 +257,7 @@ proptest! {
         for (nth, step) in plan.steps().iter().enumerate() {
             for mut facts in all.iter().cloned() {
                 facts.detail.record.version = step.version.clone();
-                let is_armed = matches!(next(&plan, nth, &facts), Ok(Next::Act(_)));
+                let is_armed = matches!(next(&plan, nth, &facts), Ok(PlanStepNextAction::Act(_)));
                 prop_assert_eq!(is_armed, facts.detail.record.id == step.id);
                 facts.detail.record.version = Version::new("newer");
                 prop_assert!(next(&plan, nth, &facts).is_err());

@@ -3,25 +3,37 @@ use guard::action::{Change, Request};
 use guard::approval::{ApprovalProgress, ResumeState};
 use guard::plan::*;
 use guard::plan_line::PlanLine;
-use guard::record_facts::RecordFacts;
-use guard::samples::record_facts;
+use guard::record_facts::RecordWithHistory;
+use guard::samples::sample_record_with_look_ups;
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
 use payments::ids::{Attempt, Operator, PaymentId, ResumeId, Version};
 use payments::policy::Context;
 use payments::record::RecordDetail;
-use payments::samples::{context, found, hit, now, stuck};
+use payments::samples::{
+    charge_of_sample_payment, lookup_with_charges, sample_now, sample_operator_context,
+    stuck_record_detail,
+};
 use payments::time::{Now, Seconds};
 
 fn evidence() -> Vec<Evidence> {
-    vec![found(9, vec![hit("ch_77ab", Class::Succeeded)])]
+    vec![lookup_with_charges(
+        9,
+        vec![charge_of_sample_payment("ch_77ab", Class::Succeeded)],
+    )]
 }
 
-fn facts() -> RecordFacts {
-    record_facts(stuck(), evidence())
+fn facts() -> RecordWithHistory {
+    sample_record_with_look_ups(stuck_record_detail(), evidence())
 }
 
 fn plan() -> Plan {
-    draw(Request::Resume, &facts(), &context(), Now(now())).unwrap()
+    make_plan(
+        Request::Resume,
+        &facts(),
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap()
 }
 
 fn operator_input() -> OperatorInput {
@@ -37,15 +49,23 @@ fn operator_input() -> OperatorInput {
 #[test]
 fn a_resume_by_the_book_is_armed() {
     let plan = plan();
-    assert_eq!(plan.phrase().shown(), "prod shop-eu 4K91ab EUR 128.40");
+    assert_eq!(
+        plan.confirmation_phrase().display_text(),
+        "prod shop-eu 4K91ab EUR 128.40"
+    );
     let armed = plan
-        .arm(&facts(), &operator_input(), &context(), Now(now()))
+        .authorise(
+            &facts(),
+            &operator_input(),
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
         .unwrap();
-    assert_eq!(armed.order().action, "adopt");
-    assert_eq!(armed.order().expect.amount, Some(12_840));
+    assert_eq!(armed.database_command().action, "adopt");
+    assert_eq!(armed.database_command().expect.amount, Some(12_840));
     assert_eq!(
         armed
-            .order()
+            .database_command()
             .expect
             .provider_ref
             .as_ref()
@@ -57,7 +77,12 @@ fn a_resume_by_the_book_is_armed() {
 #[test]
 fn only_the_same_whole_answer_confirms_a_resume() {
     let armed = plan()
-        .arm(&facts(), &operator_input(), &context(), Now(now()))
+        .authorise(
+            &facts(),
+            &operator_input(),
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
         .unwrap();
     let confirms = |charge: &Observed, unanswered: Option<&str>, others| {
         let outcome = LookupOutcome::Found {
@@ -65,12 +90,12 @@ fn only_the_same_whole_answer_confirms_a_resume() {
             unanswered: unanswered.map(Into::into),
             others,
         };
-        armed.is_confirmed_by(&Evidence {
+        armed.matches_final_provider_look_up(&Evidence {
             outcome,
-            ..found(0, vec![])
+            ..lookup_with_charges(0, vec![])
         })
     };
-    let charge = hit("ch_77ab", Class::Succeeded);
+    let charge = charge_of_sample_payment("ch_77ab", Class::Succeeded);
     let foreign = Observed {
         reference: Some(PaymentId::new("pay_other")),
         ..charge.clone()
@@ -84,7 +109,7 @@ fn only_the_same_whole_answer_confirms_a_resume() {
     assert!(!confirms(&charge, None, Absence::MayHaveMissed));
     assert!(!confirms(&foreign, None, Absence::Consistent));
     assert!(!confirms(
-        &hit("ch_77ab", Class::Refunding),
+        &charge_of_sample_payment("ch_77ab", Class::Refunding),
         None,
         Absence::Consistent
     ));
@@ -92,7 +117,7 @@ fn only_the_same_whole_answer_confirms_a_resume() {
 
 #[test]
 fn whatever_changed_refuses_the_plan() {
-    type Spoil = fn(&mut RecordFacts, &mut OperatorInput, &mut Context, &mut Now);
+    type Spoil = fn(&mut RecordWithHistory, &mut OperatorInput, &mut Context, &mut Now);
     let spoils: [(&str, Spoil); 11] = [
         ("another version", |facts, _, _, _| {
             facts.detail.record.version = Version::new("other");
@@ -101,15 +126,16 @@ fn whatever_changed_refuses_the_plan() {
             facts.detail.record.attempt = Some(Attempt(2));
         }),
         ("a live lease", |facts, _, _, _| {
-            facts.detail.record.lease.until = Some(Seconds(9).after(now()));
+            facts.detail.record.lease.until = Some(Seconds(9).after(sample_now()));
         }),
         ("evidence that grew old", |facts, _, _, _| {
-            facts.at = Seconds(400).after(now());
+            facts.at = Seconds(400).after(sample_now());
         }),
         ("newer evidence", |facts, _, _, _| {
-            facts
-                .evidence
-                .insert(0, found(1, vec![hit("ch_9", Class::Succeeded)]));
+            facts.evidence.insert(
+                0,
+                lookup_with_charges(1, vec![charge_of_sample_payment("ch_9", Class::Succeeded)]),
+            );
         }),
         ("another environment", |facts, _, _, _| {
             facts.environment = Some("staging".to_owned());
@@ -131,10 +157,14 @@ fn whatever_changed_refuses_the_plan() {
         }),
     ];
     for (what, spoil) in spoils {
-        let (mut facts, mut operator_input, mut context, mut when) =
-            (facts(), operator_input(), context(), Now(now()));
+        let (mut facts, mut operator_input, mut context, mut when) = (
+            facts(),
+            operator_input(),
+            sample_operator_context(),
+            Now(sample_now()),
+        );
         spoil(&mut facts, &mut operator_input, &mut context, &mut when);
-        let refused = plan().arm(&facts, &operator_input, &context, when);
+        let refused = plan().authorise(&facts, &operator_input, &context, when);
         assert!(refused.is_err(), "{what} must refuse the plan");
         let refused = refused.unwrap_err();
         assert!(
@@ -150,60 +180,95 @@ fn a_reason_is_more_than_dots() {
         reason: "...............".to_owned(),
         ..operator_input()
     };
-    assert!(plan().arm(&facts(), &dots, &context(), Now(now())).is_err());
+    assert!(
+        plan()
+            .authorise(
+                &facts(),
+                &dots,
+                &sample_operator_context(),
+                Now(sample_now())
+            )
+            .is_err()
+    );
 }
 
 fn proof() -> Vec<Evidence> {
     vec![
-        payments::samples::nothing(5),
-        payments::samples::nothing(400),
+        payments::samples::empty_lookup(5),
+        payments::samples::empty_lookup(400),
     ]
 }
 
 #[test]
 fn retry_request_shows_its_plan_and_is_refused_without_a_second_person() {
-    let facts = record_facts(stuck(), proof());
-    let plan = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
+    let facts = sample_record_with_look_ups(stuck_record_detail(), proof());
+    let plan = make_plan(
+        Request::Resume,
+        &facts,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap();
     assert!(matches!(plan.change(), Change::LetRetry { .. }));
     assert!(matches!(
-        plan.standing(&facts, &context()),
+        plan.approval_status(&facts, &sample_operator_context()),
         ApprovalProgress::ToAsk { last: None, .. }
     ));
     assert!(
-        plan.promises()
+        plan.planned_effects()
             .iter()
-            .any(|promise| promise.asked().contains("CHARGE"))
+            .any(|promise| promise.description().contains("CHARGE"))
     );
     let refused = plan
-        .arm(&facts, &operator_input(), &context(), Now(now()))
+        .authorise(
+            &facts,
+            &operator_input(),
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
         .unwrap_err();
     assert!(refused.why.contains("always needs approval"), "{refused}");
 }
 
 #[test]
 fn a_look_up_made_again_that_says_the_same_leads_to_the_same_plan() {
-    let first = draw(
+    let first = make_plan(
         Request::Resume,
-        &record_facts(stuck(), proof()),
-        &context(),
-        Now(now()),
+        &sample_record_with_look_ups(stuck_record_detail(), proof()),
+        &sample_operator_context(),
+        Now(sample_now()),
     )
     .unwrap();
     let mut evidence = proof();
-    evidence.insert(0, payments::samples::nothing(1));
-    let again = draw(
+    evidence.insert(0, payments::samples::empty_lookup(1));
+    let again = make_plan(
         Request::Resume,
-        &record_facts(stuck(), evidence),
-        &context(),
-        Now(now()),
+        &sample_record_with_look_ups(stuck_record_detail(), evidence),
+        &sample_operator_context(),
+        Now(sample_now()),
     )
     .unwrap();
     assert_eq!(first.hash(), again.hash());
     assert_ne!(first.change(), again.change(), "it rests on other rows");
-    let charged = draw(Request::Resume, &facts(), &context(), Now(now())).unwrap();
+    let charged = make_plan(
+        Request::Resume,
+        &facts(),
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap();
     let mut other = facts();
-    other.evidence = vec![found(1, vec![hit("ch_other", Class::Succeeded)])];
-    let other = draw(Request::Resume, &other, &context(), Now(now())).unwrap();
+    other.evidence = vec![lookup_with_charges(
+        1,
+        vec![charge_of_sample_payment("ch_other", Class::Succeeded)],
+    )];
+    let other = make_plan(
+        Request::Resume,
+        &other,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap();
     assert_ne!(charged.hash(), other.hash());
 }
 
@@ -211,7 +276,13 @@ fn a_look_up_made_again_that_says_the_same_leads_to_the_same_plan() {
 fn a_look_up_of_somebody_else_is_nothing_to_act_on() {
     let mut facts = facts();
     facts.evidence[0].operator = Operator::new("lee");
-    let refused = draw(Request::Resume, &facts, &context(), Now(now())).unwrap_err();
+    let refused = make_plan(
+        Request::Resume,
+        &facts,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap_err();
     assert!(
         refused.why.contains("made by lee") && refused.way_out.contains("yourself"),
         "{refused}"
@@ -222,8 +293,14 @@ fn a_look_up_of_somebody_else_is_nothing_to_act_on() {
 fn a_hold_does_not_carry_a_record_over_the_end_of_its_key() {
     let drawn = |used: u64| {
         let mut facts = facts();
-        facts.detail.record.first_key_use = Some(payments::samples::ago(used));
-        draw(Request::Hold, &facts, &context(), Now(now()))
+        facts.detail.record.first_key_use =
+            Some(payments::samples::seconds_before_sample_now(used));
+        make_plan(
+            Request::Hold,
+            &facts,
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
     };
     // A day's key, an hour's margin, a quarter of an hour's hold.
     let latest = 86_400 - 3_600 - 900;
@@ -253,16 +330,16 @@ fn a_hold_does_not_carry_a_record_over_the_end_of_its_key() {
 
 #[test]
 fn a_record_one_holds_is_not_released_for_retry() {
-    let mut detail = stuck();
+    let mut detail = stuck_record_detail();
     detail.record.lease = payments::record::Lease {
-        until: Some(Seconds(60).after(now())),
-        holder: Some(context().holder()),
+        until: Some(Seconds(60).after(sample_now())),
+        holder: Some(sample_operator_context().operator_as_lease_holder()),
     };
-    let refused = draw(
+    let refused = make_plan(
         Request::Resume,
-        &record_facts(detail, proof()),
-        &context(),
-        Now(now()),
+        &sample_record_with_look_ups(detail, proof()),
+        &sample_operator_context(),
+        Now(sample_now()),
     )
     .unwrap_err();
     assert!(!refused.way_out.is_empty(), "{refused}");
@@ -276,11 +353,11 @@ mod hurts {
     use super::*;
     use crate::samples::approval_of;
     use guard::approval::{ApprovalRequest, ApprovalState};
-    use guard::samples::record_facts;
+    use guard::samples::sample_record_with_look_ups;
     use payments::evidence::{Absence, LookupOutcome};
     use payments::record::RecordStatus;
-    use payments::samples::any::{any_detail, any_evidence};
-    use payments::samples::{context, now};
+    use payments::samples::any::{any_lookup_history, any_record_detail};
+    use payments::samples::{sample_now, sample_operator_context};
 
     fn any_state() -> impl Strategy<Value = ApprovalState> {
         prop::sample::select(vec![
@@ -299,18 +376,18 @@ mod hurts {
 
         #[test]
         fn what_ends_or_may_charge_has_a_final_status_or_a_second_person(
-            detail in any_detail(),
-            evidence in any_evidence(),
+            detail in any_record_detail(),
+            evidence in any_lookup_history(),
             states in prop::collection::vec((any_state(), any::<bool>(), any::<bool>(), 0_u64..1_200), 0..3),
             incident in prop::sample::select(vec!["", "INC-7"]),
             dear in any::<bool>(),
         ) {
-            let mut context = context();
+            let mut context = sample_operator_context();
             if dear {
                 context.policy.approval_limits = std::iter::once(payments::money::Money::new(1, "EUR")).collect();
             }
-            let mut facts = record_facts(detail, evidence);
-            let Ok(plan) = draw(Request::Resume, &facts, &context, Now(now())) else { return Ok(()) };
+            let mut facts = sample_record_with_look_ups(detail, evidence);
+            let Ok(plan) = make_plan(Request::Resume, &facts, &context, Now(sample_now())) else { return Ok(()) };
             facts.approvals = states
                 .into_iter()
                 .map(|(state, mine, same, age)| {
@@ -325,18 +402,18 @@ mod hurts {
                 })
                 .collect();
             let hash = plan.hash().clone();
-            let phrase = plan.phrase().shown().to_owned();
+            let phrase = plan.confirmation_phrase().display_text().to_owned();
             let operator_input = OperatorInput { phrase, incident: incident.to_owned(), ..operator_input() };
-            let Ok(armed) = plan.arm(&facts, &operator_input, &context, Now(now())) else { return Ok(()) };
+            let Ok(armed) = plan.authorise(&facts, &operator_input, &context, Now(sample_now())) else { return Ok(()) };
             prop_assert_eq!(facts.detail.record.status.clone(), RecordStatus::Processing);
             let counts = |state: ApprovalState| facts.approvals.iter().any(|request| {
-                Some(request.number) == armed.order().approval
+                Some(request.number) == armed.database_command().approval
                     && request.state == state
                     && request.plan_hash == hash
                     && request.operator == context.operator
             });
             let approved = counts(ApprovalState::Approved);
-            let glass = counts(ApprovalState::Waiting) && armed.order().incident.as_deref() == Some("INC-7");
+            let glass = counts(ApprovalState::Waiting) && armed.database_command().incident.as_deref() == Some("INC-7");
             let absent = facts.evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id)).is_some_and(|latest| {
                 matches!(latest.outcome, LookupOutcome::NotFound { absence: Absence::Consistent, .. })
             });
@@ -363,17 +440,25 @@ mod hurts {
 
 #[test]
 fn a_hostile_scope_does_not_reach_the_phrase() {
-    let mut detail: RecordDetail = stuck();
+    let mut detail: RecordDetail = stuck_record_detail();
     detail.record.id = payments::ids::RecordId::new("sh\u{202e}op\u{1b}[2J", "—");
-    let facts = record_facts(detail, evidence());
-    let plan = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
+    let facts = sample_record_with_look_ups(detail, evidence());
+    let plan = make_plan(
+        Request::Resume,
+        &facts,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap();
     assert!(
-        plan.phrase().shown().is_ascii(),
+        plan.confirmation_phrase().display_text().is_ascii(),
         "{}",
-        plan.phrase().shown()
+        plan.confirmation_phrase().display_text()
     );
     assert!(
-        plan.phrase().shown().contains(&plan.hash().short()),
+        plan.confirmation_phrase()
+            .display_text()
+            .contains(&plan.hash().short_plan_hash()),
         "a key without letters is replaced by the plan's hash"
     );
 }
@@ -381,11 +466,22 @@ fn a_hostile_scope_does_not_reach_the_phrase() {
 #[test]
 fn an_open_retry_request_keeps_everybody_else_off_until_it_is_withdrawn() {
     let drawn = |request, state| {
-        let facts = RecordFacts {
+        let facts = RecordWithHistory {
             resumes: vec![requested_retry(state, 30)],
-            ..record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])])
+            ..sample_record_with_look_ups(
+                stuck_record_detail(),
+                vec![lookup_with_charges(
+                    5,
+                    vec![charge_of_sample_payment("ch_1", Class::Succeeded)],
+                )],
+            )
         };
-        draw(request, &facts, &context(), Now(now()))
+        make_plan(
+            request,
+            &facts,
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
     };
     for state in [ResumeState::Waiting, ResumeState::Unanswered] {
         for request in [Request::Resume, Request::Hold] {
@@ -398,7 +494,7 @@ fn an_open_retry_request_keeps_everybody_else_off_until_it_is_withdrawn() {
         }
         let plan = drawn(Request::Withdraw, state).unwrap();
         assert_eq!(
-            plan.promises(),
+            plan.planned_effects(),
             [PlanLine::Withdrawn {
                 resume: ResumeId(7)
             }]
@@ -423,16 +519,16 @@ fn an_open_retry_request_keeps_everybody_else_off_until_it_is_withdrawn() {
 
 #[test]
 fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
-    let facts = |state| RecordFacts {
+    let facts = |state| RecordWithHistory {
         resumes: vec![requested_retry(state, 30)],
-        ..record_facts(stuck(), vec![])
+        ..sample_record_with_look_ups(stuck_record_detail(), vec![])
     };
     let plan = || {
-        draw(
+        make_plan(
             Request::Withdraw,
             &facts(ResumeState::Unanswered),
-            &context(),
-            Now(now()),
+            &sample_operator_context(),
+            Now(sample_now()),
         )
         .unwrap()
     };
@@ -442,25 +538,38 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
     };
     let again = facts(ResumeState::Unanswered);
     let consent = plan()
-        .take_back(&again, &operator_input, &context(), Now(now()))
+        .into_retry_withdrawal(
+            &again,
+            &operator_input,
+            &sample_operator_context(),
+            Now(sample_now()),
+        )
         .unwrap();
     assert_eq!(
-        (consent.order().action, consent.order().resume),
+        (
+            consent.database_command().action,
+            consent.database_command().resume
+        ),
         ("withdraw", Some(ResumeId(7)))
     );
     assert!(
         plan()
-            .take_back(&again, &OperatorInput::default(), &context(), Now(now()))
+            .into_retry_withdrawal(
+                &again,
+                &OperatorInput::default(),
+                &sample_operator_context(),
+                Now(sample_now())
+            )
             .is_err(),
         "no reason"
     );
     assert!(
         plan()
-            .take_back(
+            .into_retry_withdrawal(
                 &facts(ResumeState::Taken),
                 &operator_input,
-                &context(),
-                Now(now())
+                &sample_operator_context(),
+                Now(sample_now())
             )
             .is_err(),
         "taken meanwhile"
@@ -469,14 +578,30 @@ fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
     moved.detail.record.version = Version::new("other");
     assert!(
         plan()
-            .take_back(&moved, &operator_input, &context(), Now(now()))
+            .into_retry_withdrawal(
+                &moved,
+                &operator_input,
+                &sample_operator_context(),
+                Now(sample_now())
+            )
             .is_err(),
         "changed meanwhile"
     );
-    let looks = draw(Request::LookUp, &again, &context(), Now(now())).unwrap();
+    let looks = make_plan(
+        Request::LookUp,
+        &again,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .unwrap();
     assert!(
         looks
-            .take_back(&again, &operator_input, &context(), Now(now()))
+            .into_retry_withdrawal(
+                &again,
+                &operator_input,
+                &sample_operator_context(),
+                Now(sample_now())
+            )
             .is_err(),
         "another plan"
     );

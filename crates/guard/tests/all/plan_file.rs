@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use guard::plan::{OperatorInput, hash_of};
+use guard::plan::{OperatorInput, hash_plan_parts};
 use guard::plan_line::PlanLine;
-use guard::saved_plan::{Origin, PlanFileError, PlanId, SavedPlan};
-use payments::samples::{context, now};
+use guard::saved_plan::{PlanFileError, PlanId, PlanOrigin, SavedPlan};
+use payments::samples::{sample_now, sample_operator_context};
 use payments::time::Now;
 
 /// A file that release 0.2.0 wrote, and its id.
@@ -13,21 +13,27 @@ const RELEASED: &str = include_str!("../fixtures/plan-format-1.json");
 const RELEASED_ID: &str = "835c527f8b60f38f";
 
 fn id_of(text: &str) -> PlanId {
-    let id: String = hash_of(&[text]).as_str().chars().take(16).collect();
+    let id: String = hash_plan_parts(&[text]).as_str().chars().take(16).collect();
     id.parse().unwrap()
 }
 
 fn is_confirmed(text: &str, typed: PlanId) -> bool {
     let file: Value = serde_json::from_str(text).unwrap();
-    let origin: Origin = serde_json::from_value(file["origin"].clone()).unwrap();
+    let origin: PlanOrigin = serde_json::from_value(file["origin"].clone()).unwrap();
     let input = OperatorInput {
         reason: "the provider has charged all of them".to_owned(),
         ticket: "INC-7".to_owned(),
         ..OperatorInput::default()
     };
     let plan = SavedPlan::decode(&id_of(text), text).unwrap();
-    plan.confirm_by_id(typed, input, &origin, &context(), Now(now()))
-        .is_ok()
+    plan.confirm_by_id(
+        typed,
+        input,
+        &origin,
+        &sample_operator_context(),
+        Now(sample_now()),
+    )
+    .is_ok()
 }
 
 #[test]

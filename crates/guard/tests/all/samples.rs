@@ -3,7 +3,7 @@
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest, ResumeState};
 use guard::plan::Plan;
 use payments::ids::{ApprovalId, Attempt, EvidenceId, Operator, PlanHash, ResumeId};
-use payments::samples::{ago, now, stuck};
+use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
 use payments::time::Seconds;
 
 /// dana's request for approval of this plan, made `age` seconds ago; lee answered, if anybody did.
@@ -12,7 +12,7 @@ pub fn approval_of(plan: &Plan, state: ApprovalState, age: u64) -> ApprovalReque
     let decided = (state != ApprovalState::Waiting).then(|| Operator::new("lee"));
     ApprovalRequest {
         number: ApprovalId(7),
-        at: ago(age),
+        at: seconds_before_sample_now(age),
         action: plan.change().as_str().to_owned(),
         id: record.id.clone(),
         order: record.order.clone(),
@@ -25,21 +25,22 @@ pub fn approval_of(plan: &Plan, state: ApprovalState, age: u64) -> ApprovalReque
         version: record.version.clone(),
         attempt: record.attempt,
         evidence: EvidenceId(1),
-        expires_at: Seconds(1_800).after(ago(age)),
+        expires_at: Seconds(1_800).after(seconds_before_sample_now(age)),
         state,
         decided_session: decided.as_ref().map(|_| "ops_lee".to_owned()),
-        decided_at: decided.as_ref().map(|_| ago(0)),
+        decided_at: decided.as_ref().map(|_| seconds_before_sample_now(0)),
         decided_by: decided,
         decided_reason: None,
-        act_until: (state == ApprovalState::Approved).then(|| Seconds(120).after(now())),
-        break_glass_from: (plan.change().as_str() == "adopt").then(|| Seconds(600).after(ago(age))),
-        plan: Some(plan.stored()),
+        act_until: (state == ApprovalState::Approved).then(|| Seconds(120).after(sample_now())),
+        break_glass_from: (plan.change().as_str() == "adopt")
+            .then(|| Seconds(600).after(seconds_before_sample_now(age))),
+        plan: Some(plan.to_stored_plan()),
     }
 }
 
 /// The sample record, handed back a minute before the state began, so many seconds ago.
 pub fn requested_retry(state: ResumeState, age: u64) -> ResumeRequest {
-    let record = stuck().record;
+    let record = stuck_record_detail().record;
     let worker = match state {
         ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Expired => None,
         ResumeState::Taken | ResumeState::Finished | ResumeState::Refused => {
@@ -49,9 +50,9 @@ pub fn requested_retry(state: ResumeState, age: u64) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
-        action: guard::approval::DecisionKind::LetRetry,
+        action: guard::approval::ResumeDecisionKind::LetRetry,
         provider_ref: None,
-        at: ago(age + 60),
+        at: seconds_before_sample_now(age + 60),
         id: record.id,
         order: record.order,
         money: record.money,
@@ -62,9 +63,9 @@ pub fn requested_retry(state: ResumeState, age: u64) -> ResumeRequest {
         operator: Operator::new("dana"),
         reason: "two look-ups found nothing".to_owned(),
         ticket: Some("INC-2291".to_owned()),
-        not_after: Seconds(900).after(ago(age + 60)),
+        not_after: Seconds(900).after(seconds_before_sample_now(age + 60)),
         state,
-        state_at: ago(age),
+        state_at: seconds_before_sample_now(age),
         worker,
         detail: None,
     }

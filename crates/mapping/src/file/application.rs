@@ -1,44 +1,50 @@
 //! Reads the keys of `[schemas.NAME.finish]` that describe the application's own step.
 
 use declared::Section;
-use payments::application::{Application, CommandTemplate, Part, Template};
+use payments::application::{
+    FinishCommandTemplate, FinishViaApplicationConfig, Template, TemplatePart,
+};
 use payments::time::Seconds;
 
-use crate::finish::{Piece, pieces};
+use crate::finish::{TemplatePiece, split_template};
 
-const DEFAULT_TIMEOUT: Seconds = Seconds(30);
+const DEFAULT_COMMAND_TIMEOUT: Seconds = Seconds(30);
 
-/// A decision lasts at most this long, so a command must not run longer.
-pub const LONGEST_TIMEOUT: Seconds = Seconds(900);
+/// The maximum timeout of the team's external command. A resume decision is valid for at most this long, so the command
+/// must not run longer.
+pub const MAX_COMMAND_TIMEOUT: Seconds = Seconds(900);
 
-const COMMAND_FORM: &str = "`command` must be a list that begins with the program, such as [\"./mark-paid\", \
+const COMMAND_SYNTAX_HELP: &str = "`command` must be a list that begins with the program, such as [\"./mark-paid\", \
  \"{order}\", \"{ref}\"]. The program's name cannot contain a placeholder";
 
-/// Returns `None` if the section has none of these keys.
-pub(super) fn read(section: &mut Section<'_>) -> Option<Application> {
+/// Parses the settings that say how the team's application marks a payment as paid. Returns `None` if the section has
+/// none of those keys.
+pub(super) fn parse_mark_paid_settings(
+    section: &mut Section<'_>,
+) -> Option<FinishViaApplicationConfig> {
     let is_declared = ["event", "step", "step_without_ref", "command"]
         .iter()
-        .any(|key| section.has(key));
-    let event = section.parsed("event", event_type);
-    let step = section.parsed("step", text);
-    let step_without_ref = section.parsed("step_without_ref", text);
+        .any(|key| section.has_unread_key(key));
+    let event = section.parse_string("event", parse_event_type);
+    let step = section.parse_string("step", parse_instruction_text);
+    let step_without_ref = section.parse_string("step_without_ref", parse_instruction_text);
     if step_without_ref.is_some() && event.is_none() && step.is_none() {
-        section.wrong(
-            &section.place(),
+        section.report_error(
+            &section.source_span(),
             "`step_without_ref` can only be used together with `event` or `step`. Add one of \
              them",
         );
     }
-    let application = Application {
+    let application = FinishViaApplicationConfig {
         event: event.map(toml::Spanned::into_inner),
         step: step.map(toml::Spanned::into_inner),
         step_without_ref: step_without_ref.map(toml::Spanned::into_inner),
-        command: command(section),
+        command: parse_command_settings(section),
     };
     is_declared.then_some(application)
 }
 
-fn event_type(text: &str) -> Result<String, String> {
+fn parse_event_type(text: &str) -> Result<String, String> {
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
     if text.is_empty() || !text.chars().all(is_allowed) {
         return Err("must be the type of one event, such as \"charge.succeeded\"".to_owned());
@@ -46,47 +52,53 @@ fn event_type(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Reads a text for people. Line breaks in it are only the layout of the file.
-fn text(written: &str) -> Result<Template, String> {
+/// Parses the instruction that an operator reads. Its line breaks are only the layout of the file, and are dropped.
+fn parse_instruction_text(written: &str) -> Result<Template, String> {
     let words: Vec<&str> = written.split_whitespace().collect();
     if words.is_empty() {
         return Err("must describe what an operator has to do in your application".to_owned());
     }
-    template(&words.join(" "))
+    parse_template(&words.join(" "))
 }
 
-fn template(text: &str) -> Result<Template, String> {
-    let part = |piece: Piece<String>| match piece {
-        Piece::Literal(text) => Ok(Part::Text(text)),
-        Piece::Placeholder(name) => name.parse().map(Part::Value),
+fn parse_template(text: &str) -> Result<Template, String> {
+    let part = |piece: TemplatePiece<String>| match piece {
+        TemplatePiece::Literal(text) => Ok(TemplatePart::Text(text)),
+        TemplatePiece::Placeholder(name) => name.parse().map(TemplatePart::Value),
     };
-    let parts: Result<Vec<Part>, _> = pieces(text)?.into_iter().map(part).collect();
+    let parts: Result<Vec<TemplatePart>, _> = split_template(text)?.into_iter().map(part).collect();
     parts.map(Template).map_err(|why| why.to_string())
 }
 
-fn command(section: &mut Section<'_>) -> Option<CommandTemplate> {
-    let has_command = section.has("command");
-    let timeout = section.duration("command_timeout");
+fn parse_command_settings(section: &mut Section<'_>) -> Option<FinishCommandTemplate> {
+    let has_command = section.has_unread_key("command");
+    let timeout = section.read_duration("command_timeout");
     if let Some(timeout) = &timeout {
         if !has_command {
-            section.wrong(&timeout.span(), "`command_timeout` needs `command`");
-        } else if !(Seconds(1)..=LONGEST_TIMEOUT).contains(timeout.get_ref()) {
-            section.wrong(&timeout.span(), "`command_timeout` must be from 1s to 15m");
+            section.report_error(&timeout.span(), "`command_timeout` needs `command`");
+        } else if !(Seconds(1)..=MAX_COMMAND_TIMEOUT).contains(timeout.get_ref()) {
+            section.report_error(&timeout.span(), "`command_timeout` must be from 1s to 15m");
         }
     }
-    let words = section.texts("command")?;
-    let timeout = timeout.map_or(DEFAULT_TIMEOUT, toml::Spanned::into_inner);
-    command_template(words.get_ref(), timeout)
-        .map_err(|why| section.wrong(&words.span(), why))
+    let words = section.read_string_list("command")?;
+    let timeout = timeout.map_or(DEFAULT_COMMAND_TIMEOUT, toml::Spanned::into_inner);
+    parse_command_template(words.get_ref(), timeout)
+        .map_err(|why| section.report_error(&words.span(), why))
         .ok()
 }
 
-fn command_template(words: &[String], timeout: Seconds) -> Result<CommandTemplate, String> {
-    let (program, arguments) = words.split_first().ok_or(COMMAND_FORM)?;
-    let program = template(program)?;
-    let arguments = arguments.iter().map(|argument| template(argument));
-    Ok(CommandTemplate {
-        program: program.constant().ok_or(COMMAND_FORM)?.to_owned(),
+fn parse_command_template(
+    words: &[String],
+    timeout: Seconds,
+) -> Result<FinishCommandTemplate, String> {
+    let (program, arguments) = words.split_first().ok_or(COMMAND_SYNTAX_HELP)?;
+    let program = parse_template(program)?;
+    let arguments = arguments.iter().map(|argument| parse_template(argument));
+    Ok(FinishCommandTemplate {
+        program: program
+            .as_literal_text()
+            .ok_or(COMMAND_SYNTAX_HELP)?
+            .to_owned(),
         arguments: arguments.collect::<Result<_, _>>()?,
         timeout,
     })

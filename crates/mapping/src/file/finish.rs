@@ -3,71 +3,82 @@
 use std::collections::BTreeMap;
 
 use declared::Section;
-use payments::terms::StagingCharges;
+use payments::terms::ChargeModesAllowedInStaging;
 use strum::VariantArray as _;
 use toml::de::DeValue;
 
-use crate::finish::{Expression, Finish, Insert, LateWorker, Row, Step, Value, Writes};
-use crate::{Mapping, Relation, UNFINISHED};
+use crate::finish::{
+    ConfiguredTableWrites, ConfiguredValue, DirectWriteAction, Expression, FinishConfig,
+    LateWorkerBehaviour, RowInsert, RowValues,
+};
+use crate::{Mapping, Relation, UNFINISHED_PAYMENT_STATES};
 
-/// The relations whose rows a step may update.
-const UPDATED: &[Relation] = &[
+/// The mapped tables whose rows a step of `[finish]` may update.
+const UPDATABLE_RELATIONS: &[Relation] = &[
     Relation::IdempotencyKeys,
     Relation::Payments,
     Relation::Orders,
     Relation::Attempts,
 ];
 
-/// The key of an inserted row that limits it to some states of the payment.
-const ONLY_FROM: &str = "@from";
+/// The configuration key that lists the payment states in which a `[finish]` step inserts a row.
+const INSERT_IF_PAYMENT_STATE_KEY: &str = "@from";
 
-const LATE_WORKER: &str = "describe a worker that is still running after its lease expired. Set late_worker = \
+const LATE_WORKER_HELP: &str = "describe a worker that is still running after its lease expired. Set late_worker = \
  \"guarded\" if its last write checks the status, hits a unique index or is SERIALIZABLE. \
  Otherwise set worker_life, such as \"15m\", to the time after the lease by which the worker \
  has certainly stopped";
 
-const TWO_FINISHERS: &str = "a payment is marked as paid either by your application (`event`, `step`, `command`) or by \
+const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by your application (`event`, `step`, `command`) or by \
  the direct writes under `adopt`, not by both. Remove one of them";
 
-pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
-    let definition = section.identity();
-    let guarded = section.parsed("late_worker", |word| {
+pub(super) fn parse_finish_config_section(
+    mapping: &Mapping,
+    mut section: Section<'_>,
+) -> FinishConfig {
+    let definition = section.canonical_text();
+    let guarded = section.parse_string("late_worker", |word| {
         if word == "guarded" {
             Ok(())
         } else {
-            Err(format!("must {LATE_WORKER}"))
+            Err(format!("must {LATE_WORKER_HELP}"))
         }
     });
     let life = section
-        .duration("worker_life")
+        .read_duration("worker_life")
         .map(toml::Spanned::into_inner);
-    let staging_charges = section.parsed("staging_charges", |word| match word {
-        "test" => Ok(StagingCharges::Test),
-        "test_or_live" => Ok(StagingCharges::TestOrLive),
+    let staging_charges = section.parse_string("staging_charges", |word| match word {
+        "test" => Ok(ChargeModesAllowedInStaging::Test),
+        "test_or_live" => Ok(ChargeModesAllowedInStaging::TestOrLive),
         _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
     });
-    let application = super::application::read(&mut section);
-    let steps: BTreeMap<Step, Writes> = Step::VARIANTS
+    let application = super::application::parse_mark_paid_settings(&mut section);
+    let steps: BTreeMap<DirectWriteAction, ConfiguredTableWrites> = DirectWriteAction::VARIANTS
         .iter()
-        .filter_map(|step| Some((*step, writes(mapping, section.section(step.as_str())?))))
+        .filter_map(|step| {
+            Some((
+                *step,
+                parse_updates_and_inserts(mapping, section.read_subtable(step.as_str())?),
+            ))
+        })
         .collect();
-    if let (Some(_), Some(adopt)) = (&application, steps.get(&Step::Adopt)) {
-        section.wrong_on_line(adopt.line, TWO_FINISHERS);
+    if let (Some(_), Some(adopt)) = (&application, steps.get(&DirectWriteAction::Adopt)) {
+        section.report_error_on_line(adopt.line, MARK_PAID_CONFLICT_MESSAGE);
     }
     // A late worker can only overwrite what the installed function writes.
     let may_omit_both = application.is_some() && steps.is_empty() && life.is_none();
     if guarded.is_some() == life.is_some() && !may_omit_both {
-        section.wrong(
-            &section.place(),
+        section.report_error(
+            &section.source_span(),
             format!(
-                "[schemas.{}.finish] needs `late_worker` or `worker_life` to {LATE_WORKER}",
+                "[schemas.{}.finish] needs `late_worker` or `worker_life` to {LATE_WORKER_HELP}",
                 mapping.name
             ),
         );
     }
-    section.close();
-    Finish {
-        late_worker: life.map_or(LateWorker::Guarded, LateWorker::LivesFor),
+    section.report_unknown_keys();
+    FinishConfig {
+        late_worker: life.map_or(LateWorkerBehaviour::Guarded, LateWorkerBehaviour::LivesFor),
         staging_charges: staging_charges
             .map(toml::Spanned::into_inner)
             .unwrap_or_default(),
@@ -77,8 +88,8 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
     }
 }
 
-/// The relation that a name stands for: its own name, or that of its table.
-fn relation_named(mapping: &Mapping, name: &str) -> Option<Relation> {
+/// Finds the mapped relation that has this name, or whose database table has this name.
+fn find_relation_by_name(mapping: &Mapping, name: &str) -> Option<Relation> {
     let by_name = name
         .parse()
         .ok()
@@ -92,7 +103,7 @@ fn relation_named(mapping: &Mapping, name: &str) -> Option<Relation> {
             .map(|(relation, _)| *relation)
     })?;
     Some(
-        if relation == Relation::IdempotencyKeys && mapping.key_is_on_payment() {
+        if relation == Relation::IdempotencyKeys && mapping.payments_hold_idempotency_key() {
             Relation::Payments
         } else {
             relation
@@ -100,45 +111,48 @@ fn relation_named(mapping: &Mapping, name: &str) -> Option<Relation> {
     )
 }
 
-fn writes(mapping: &Mapping, mut section: Section<'_>) -> Writes {
-    let mut writes = Writes {
-        line: section.line_of(&section.place()),
-        ..Writes::default()
+fn parse_updates_and_inserts(mapping: &Mapping, mut section: Section<'_>) -> ConfiguredTableWrites {
+    let mut writes = ConfiguredTableWrites {
+        line: section.line_number(&section.source_span()),
+        ..ConfiguredTableWrites::default()
     };
     for (name, rows) in section
-        .section("insert")
-        .map(Section::named_lists)
+        .read_subtable("insert")
+        .map(Section::into_named_table_lists)
         .unwrap_or_default()
     {
-        let mapped = relation_named(mapping, name.get_ref())
+        let mapped = find_relation_by_name(mapping, name.get_ref())
             .and_then(|relation| mapping.tables.get(&relation));
         let table = mapped.map_or(name.get_ref(), |table| &table.from);
         for mut section in rows {
-            let only_from = section.parsed_texts(ONLY_FROM, |state| {
-                if UNFINISHED.contains(&state) {
+            let only_from = section.parse_string_list(INSERT_IF_PAYMENT_STATE_KEY, |state| {
+                if UNFINISHED_PAYMENT_STATES.contains(&state) {
                     Ok(state.to_owned())
                 } else {
-                    Err(format!("must list some of {}", UNFINISHED.join(", ")))
+                    Err(format!(
+                        "must list some of {}",
+                        UNFINISHED_PAYMENT_STATES.join(", ")
+                    ))
                 }
             });
-            writes.inserts.push(Insert {
+            writes.inserts.push(RowInsert {
                 table: table.clone(),
-                row: row(section),
+                row: parse_row_values(section),
                 only_from,
             });
         }
     }
-    for (name, section) in section.named_sections() {
-        let Some(relation) =
-            relation_named(mapping, name.get_ref()).filter(|relation| UPDATED.contains(relation))
+    for (name, section) in section.into_named_subtables() {
+        let Some(relation) = find_relation_by_name(mapping, name.get_ref())
+            .filter(|relation| UPDATABLE_RELATIONS.contains(relation))
         else {
-            let known: Vec<&str> = UPDATED
+            let known: Vec<&str> = UPDATABLE_RELATIONS
                 .iter()
                 .filter(|relation| mapping.tables.contains_key(relation))
                 .map(|relation| relation.as_str())
                 .collect();
             let name_text = name.get_ref();
-            section.wrong(
+            section.report_error(
                 &name.span(),
                 format!(
                     "a step can only update {}. To add a row to another table, write \
@@ -148,39 +162,46 @@ fn writes(mapping: &Mapping, mut section: Section<'_>) -> Writes {
             );
             continue;
         };
-        let row = row(section);
-        let known = writes.updates.entry(relation).or_insert_with(|| Row {
+        let row = parse_row_values(section);
+        let known = writes.updates.entry(relation).or_insert_with(|| RowValues {
             line: row.line,
-            ..Row::default()
+            ..RowValues::default()
         });
         known.values.extend(row.values);
     }
     writes
 }
 
-fn row(mut section: Section<'_>) -> Row {
-    let line = section.line_of(&section.place());
+fn parse_row_values(mut section: Section<'_>) -> RowValues {
+    let line = section.line_number(&section.source_span());
     let mut values = BTreeMap::new();
-    for (column, value) in section.rest("a value", |written| Some(value(written))) {
+    for (column, value) in
+        section.read_remaining_values("a value", |written| Some(parse_column_value(written)))
+    {
         match value {
             Ok(value) => drop(values.insert(column.into_inner(), value)),
-            Err(why) => section.wrong(&column.span(), format!("`{}`: {why}", column.get_ref())),
+            Err(why) => {
+                section.report_error(&column.span(), format!("`{}`: {why}", column.get_ref()));
+            }
         }
     }
     if values.is_empty() {
-        section.wrong(&section.place(), "name at least one column and its value");
+        section.report_error(
+            &section.source_span(),
+            "name at least one column and its value",
+        );
     }
-    Row { values, line }
+    RowValues { values, line }
 }
 
-fn value(written: &DeValue<'_>) -> Result<Value, String> {
+fn parse_column_value(written: &DeValue<'_>) -> Result<ConfiguredValue, String> {
     let not_a_number = || "this number cannot be stored".to_owned();
     match written {
-        DeValue::String(text) => Value::text(text),
+        DeValue::String(text) => ConfiguredValue::parse_template(text),
         DeValue::Integer(number) => {
             let number = i64::from_str_radix(&number.as_str().replace('_', ""), number.radix());
             number
-                .map(|number| Value::Scalar(number.to_string()))
+                .map(|number| ConfiguredValue::Scalar(number.to_string()))
                 .map_err(|_| not_a_number())
         }
         DeValue::Float(number) => {
@@ -190,26 +211,31 @@ fn value(written: &DeValue<'_>) -> Result<Value, String> {
                 .ok()
                 .filter(|number| number.is_finite());
             number
-                .map(|number| Value::Scalar(number.to_string()))
+                .map(|number| ConfiguredValue::Scalar(number.to_string()))
                 .ok_or_else(not_a_number)
         }
-        DeValue::Boolean(flag) => Ok(Value::Scalar(flag.to_string())),
+        DeValue::Boolean(flag) => Ok(ConfiguredValue::Scalar(flag.to_string())),
         DeValue::Datetime(_) => Err("write a time as a quoted string, or as \"{now}\"".to_owned()),
         DeValue::Array(items) => items
             .iter()
-            .map(|item| value(item.get_ref()))
+            .map(|item| parse_column_value(item.get_ref()))
             .collect::<Result<_, _>>()
-            .map(Value::List),
+            .map(ConfiguredValue::List),
         DeValue::Table(fields) => {
             if fields.len() == 1
                 && let Some(sql) = fields.get("sql").and_then(|sql| sql.get_ref().as_str())
             {
-                return Expression::parse(sql).map(Value::Sql);
+                return Expression::parse(sql).map(ConfiguredValue::Sql);
             }
-            let fields = fields
-                .iter()
-                .map(|(name, field)| Ok((name.get_ref().to_string(), value(field.get_ref())?)));
-            fields.collect::<Result<_, String>>().map(Value::Object)
+            let fields = fields.iter().map(|(name, field)| {
+                Ok((
+                    name.get_ref().to_string(),
+                    parse_column_value(field.get_ref())?,
+                ))
+            });
+            fields
+                .collect::<Result<_, String>>()
+                .map(ConfiguredValue::Object)
         }
     }
 }

@@ -5,77 +5,94 @@ use std::collections::BTreeMap;
 use declared::Section;
 use toml::de::DeValue;
 
-use crate::finish::{Piece, pieces};
-use crate::link::{INDIRECT, expression_role};
-use crate::relation::POINTS;
-use crate::{Kind, Mapping, Placed, Relation, SAME_ROW, Source, Table};
+use crate::finish::{TemplatePiece, split_template};
+use crate::link::{NON_KEY_RECORD_LINK_FIELDS, role_name_for_link_expression};
+use crate::relation::RECOVERY_POINT_NAMES;
+use crate::{
+    ColumnRoleKind, ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, PAYMENTS_TABLE_MARKER,
+    Relation, RelationMapping,
+};
 
-/// How a role may be written.
-const FORMS: &str = "a column, a list, { value = \"the same for every row\" }, { sql = \"an expression\" } or { where = \"a condition\" }";
+/// The help text that lists the ways in which a role may be written in the configuration.
+const COLUMN_ROLE_SYNTAX_HELP: &str = "a column, a list, { value = \"the same for every row\" }, { sql = \"an expression\" } or { where = \"a condition\" }";
 
-const LINK_FORMS: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { \
+const RECORD_LINK_SYNTAX_HELP: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { \
  provider_ref = … }. Each pairs a field of the idempotency record with the payment's column \
  that holds the same value, or with { sql = \"an expression\" }";
 
-const POINTS_FORM: &str =
+const RECOVERY_POINTS_SYNTAX_HELP: &str =
     "{ not_sent = [\"word\"], maybe_sent = [\"word\"], charged = [\"word\"] }";
 
-/// What a provider key template may name.
-const TEMPLATE_PARTS: &[&str] = &["scope", "key", "payment", "order"];
+/// The placeholders that a provider key template may use.
+const KEY_TEMPLATE_PLACEHOLDERS: &[&str] = &["scope", "key", "payment", "order"];
 
-pub(super) fn read(relation: Relation, mut section: Section<'_>) -> Table {
-    let line = section.line_of(&section.place());
+pub(super) fn parse_table_mapping(relation: Relation, mut section: Section<'_>) -> RelationMapping {
+    let line = section.line_number(&section.source_span());
     let from = section
-        .required("from")
+        .read_required_string("from")
         .map(toml::Spanned::into_inner)
         .unwrap_or_default();
     let mut roles = BTreeMap::new();
-    for (role, kind, required) in relation.roles() {
+    for (role, kind, required) in relation.column_roles() {
         // The payment row says when it was made.
-        if *required && from != SAME_ROW {
-            section.require(role);
+        if *required && from != PAYMENTS_TABLE_MARKER {
+            section.require_key(role);
         }
-        let source = if *kind == Kind::Link {
-            section.typed(role, LINK_FORMS, link).map(|link| {
-                let place = link.span();
-                let (source, expressions) = link.into_inner();
-                let line = section.line_of(&place);
-                for (part, source) in expressions {
-                    roles.insert(expression_role(&part), Placed { source, line });
-                }
-                toml::Spanned::new(place, source)
-            })
-        } else if *kind == Kind::Points {
-            section.typed(role, POINTS_FORM, parts)
+        let source = if *kind == ColumnRoleKind::Link {
+            section
+                .read_typed_value(role, RECORD_LINK_SYNTAX_HELP, parse_record_link)
+                .map(|link| {
+                    let place = link.span();
+                    let (source, expressions) = link.into_inner();
+                    let line = section.line_number(&place);
+                    for (part, source) in expressions {
+                        roles.insert(
+                            role_name_for_link_expression(&part),
+                            ColumnSourceWithConfigLine { source, line },
+                        );
+                    }
+                    toml::Spanned::new(place, source)
+                })
+        } else if *kind == ColumnRoleKind::Points {
+            section.read_typed_value(
+                role,
+                RECOVERY_POINTS_SYNTAX_HELP,
+                parse_table_of_string_lists,
+            )
         } else {
-            section.typed(role, FORMS, source)
+            section.read_typed_value(role, COLUMN_ROLE_SYNTAX_HELP, parse_column_role_source)
         };
         let Some(source) = source else { continue };
         let place = source.span();
-        if let Err(why) = fits(role, *kind, source.get_ref()) {
-            section.wrong(&place, why);
+        if let Err(why) = validate_column_role_source(role, *kind, source.get_ref()) {
+            section.report_error(&place, why);
         }
-        let line = section.line_of(&place);
+        let line = section.line_number(&place);
         let source = match source.into_inner() {
             // A list of one column is that column, so that its index can be used.
-            Source::Many(mut columns) if *kind == Kind::Scope && columns.len() == 1 => {
-                Source::One(columns.remove(0))
+            ColumnRoleSource::Many(mut columns)
+                if *kind == ColumnRoleKind::Scope && columns.len() == 1 =>
+            {
+                ColumnRoleSource::One(columns.remove(0))
             }
-            other @ (Source::One(_)
-            | Source::Many(_)
-            | Source::Value(_)
-            | Source::Where(_)
-            | Source::Sql(_)
-            | Source::Template(_)
-            | Source::Parts(_)) => other,
+            other @ (ColumnRoleSource::One(_)
+            | ColumnRoleSource::Many(_)
+            | ColumnRoleSource::Value(_)
+            | ColumnRoleSource::Where(_)
+            | ColumnRoleSource::Sql(_)
+            | ColumnRoleSource::Template(_)
+            | ColumnRoleSource::Parts(_)) => other,
         };
-        roles.insert((*role).to_owned(), Placed { source, line });
+        roles.insert(
+            (*role).to_owned(),
+            ColumnSourceWithConfigLine { source, line },
+        );
     }
-    section.close();
-    Table { from, roles, line }
+    section.report_unknown_keys();
+    RelationMapping { from, roles, line }
 }
 
-fn texts(value: &DeValue<'_>) -> Option<Vec<String>> {
+fn parse_string_array(value: &DeValue<'_>) -> Option<Vec<String>> {
     value
         .as_array()?
         .iter()
@@ -83,12 +100,12 @@ fn texts(value: &DeValue<'_>) -> Option<Vec<String>> {
         .collect()
 }
 
-fn source(value: &DeValue<'_>) -> Option<Source> {
+fn parse_column_role_source(value: &DeValue<'_>) -> Option<ColumnRoleSource> {
     if let Some(text) = value.as_str() {
-        return Some(Source::One(text.to_owned()));
+        return Some(ColumnRoleSource::One(text.to_owned()));
     }
     if value.is_array() {
-        return texts(value).map(Source::Many);
+        return parse_string_array(value).map(ColumnRoleSource::Many);
     }
     let mut entries = value.as_table()?.iter();
     let (Some((key, value)), None) = (entries.next(), entries.next()) else {
@@ -96,101 +113,138 @@ fn source(value: &DeValue<'_>) -> Option<Source> {
     };
     let text = value.get_ref().as_str()?.to_owned();
     match key.get_ref().as_ref() {
-        "value" => Some(Source::Value(text)),
-        "where" => Some(Source::Where(text)),
-        "sql" => Some(Source::Sql(text)),
-        "template" => Some(Source::Template(text)),
+        "value" => Some(ColumnRoleSource::Value(text)),
+        "where" => Some(ColumnRoleSource::Where(text)),
+        "sql" => Some(ColumnRoleSource::Sql(text)),
+        "template" => Some(ColumnRoleSource::Template(text)),
         _ => None,
     }
 }
 
-/// Reads a link, and apart from it the expressions of its parts. Such a part has no columns.
-fn link(value: &DeValue<'_>) -> Option<(Source, Vec<(String, Source)>)> {
+/// Parses the link from a payment to its idempotency record. The parts that are SQL expressions are returned
+/// separately, and have no columns in the link.
+fn parse_record_link(
+    value: &DeValue<'_>,
+) -> Option<(ColumnRoleSource, Vec<(String, ColumnRoleSource)>)> {
     let mut parts = BTreeMap::new();
     let mut expressions = Vec::new();
     for (name, written) in value.as_table()? {
         let name = name.get_ref().to_string();
-        let source = source(written.get_ref())?;
-        parts.insert(name.clone(), source.words().to_vec());
-        if matches!(source, Source::Sql(_)) {
+        let source = parse_column_role_source(written.get_ref())?;
+        parts.insert(
+            name.clone(),
+            source.column_names_or_status_values().to_vec(),
+        );
+        if matches!(source, ColumnRoleSource::Sql(_)) {
             expressions.push((name, source));
-        } else if source.words().is_empty() {
+        } else if source.column_names_or_status_values().is_empty() {
             return None;
         }
     }
-    Some((Source::Parts(parts), expressions))
+    Some((ColumnRoleSource::Parts(parts), expressions))
 }
 
-fn parts(value: &DeValue<'_>) -> Option<Source> {
+fn parse_table_of_string_lists(value: &DeValue<'_>) -> Option<ColumnRoleSource> {
     let parts = value.as_table()?.iter().map(|(name, words)| {
         let words = words.get_ref();
         let words = words
             .as_str()
             .map(|word| vec![word.to_owned()])
-            .or_else(|| texts(words))?;
+            .or_else(|| parse_string_array(words))?;
         Some((name.get_ref().to_string(), words))
     });
-    parts.collect::<Option<_>>().map(Source::Parts)
+    parts.collect::<Option<_>>().map(ColumnRoleSource::Parts)
 }
 
-fn fits(role: &str, kind: Kind, source: &Source) -> Result<(), String> {
+fn validate_column_role_source(
+    role: &str,
+    kind: ColumnRoleKind,
+    source: &ColumnRoleSource,
+) -> Result<(), String> {
     match (kind, source) {
-        (Kind::Setting(words), Source::One(word)) if words.contains(&word.as_str()) => Ok(()),
-        (Kind::Setting(words), _) => Err(format!("`{role}` must be one of {}", words.join(", "))),
-        (Kind::Duration, Source::One(text)) => crate::parse_duration_of(role, text)
-            .map(drop)
-            .map_err(|why| format!("`{role}` {why}")),
-        (Kind::Duration, _) => Err(format!("`{role}` must be a duration such as \"60s\"")),
-        (Kind::Link, Source::Parts(parts)) => {
+        (ColumnRoleKind::Setting(words), ColumnRoleSource::One(word))
+            if words.contains(&word.as_str()) =>
+        {
+            Ok(())
+        }
+        (ColumnRoleKind::Setting(words), _) => {
+            Err(format!("`{role}` must be one of {}", words.join(", ")))
+        }
+        (ColumnRoleKind::Duration, ColumnRoleSource::One(text)) => {
+            crate::parse_duration_setting(role, text)
+                .map(drop)
+                .map_err(|why| format!("`{role}` {why}"))
+        }
+        (ColumnRoleKind::Duration, _) => {
+            Err(format!("`{role}` must be a duration such as \"60s\""))
+        }
+        (ColumnRoleKind::Link, ColumnRoleSource::Parts(parts)) => {
             let names: Vec<&str> = parts.keys().map(String::as_str).collect();
             let is_known = matches!(names.as_slice(), ["key"] | ["key", "scope"])
-                || matches!(names.as_slice(), [only] if INDIRECT.contains(only));
+                || matches!(names.as_slice(), [only] if NON_KEY_RECORD_LINK_FIELDS.contains(only));
             let is_sized = parts
                 .iter()
                 .all(|(name, columns)| columns.len() <= 1 || name == "scope");
             if is_known && is_sized {
                 Ok(())
             } else {
-                Err(format!("`{role}` must be {LINK_FORMS}"))
+                Err(format!("`{role}` must be {RECORD_LINK_SYNTAX_HELP}"))
             }
         }
-        (Kind::Points, Source::Parts(parts))
+        (ColumnRoleKind::Points, ColumnRoleSource::Parts(parts))
             if parts
                 .keys()
-                .all(|name| POINTS.iter().any(|(point, _)| point == name)) =>
+                .all(|name| RECOVERY_POINT_NAMES.iter().any(|(point, _)| point == name)) =>
         {
             Ok(())
         }
-        (Kind::Points, _) => Err(format!("`{role}` must be {POINTS_FORM}")),
-        (Kind::ProviderKey, Source::Template(template)) => {
-            template_fits(template).map_err(|why| format!("`{role}`: {why}"))
+        (ColumnRoleKind::Points, _) => {
+            Err(format!("`{role}` must be {RECOVERY_POINTS_SYNTAX_HELP}"))
         }
-        (Kind::State | Kind::Filter, Source::Where(_))
-        | (Kind::State | Kind::Words | Kind::Scope, Source::One(_) | Source::Many(_))
-        | (Kind::Id | Kind::Text | Kind::ProviderKey | Kind::Scope, Source::Value(_)) => Ok(()),
-        (Kind::Filter, _) => Err(format!("`{role}` must be {{ where = \"a condition\" }}")),
-        (Kind::State, _) => Err(format!(
+        (ColumnRoleKind::ProviderKey, ColumnRoleSource::Template(template)) => {
+            check_provider_key_template(template).map_err(|why| format!("`{role}`: {why}"))
+        }
+        (ColumnRoleKind::State | ColumnRoleKind::Filter, ColumnRoleSource::Where(_))
+        | (
+            ColumnRoleKind::State | ColumnRoleKind::Words | ColumnRoleKind::Scope,
+            ColumnRoleSource::One(_) | ColumnRoleSource::Many(_),
+        )
+        | (
+            ColumnRoleKind::Id
+            | ColumnRoleKind::Text
+            | ColumnRoleKind::ProviderKey
+            | ColumnRoleKind::Scope,
+            ColumnRoleSource::Value(_),
+        ) => Ok(()),
+        (ColumnRoleKind::Filter, _) => {
+            Err(format!("`{role}` must be {{ where = \"a condition\" }}"))
+        }
+        (ColumnRoleKind::State, _) => Err(format!(
             "`{role}` must be a list of status values, or {{ where = \"a condition\" }}"
         )),
-        (_, Source::Many(_)) => Err(format!("`{role}` must be one column")),
-        (Kind::Zone | Kind::Words, Source::Sql(_))
-        | (_, Source::Where(_) | Source::Value(_) | Source::Template(_) | Source::Parts(_)) => {
-            Err(format!("`{role}` must be a name in quotes"))
-        }
-        (_, Source::One(_) | Source::Sql(_)) => Ok(()),
+        (_, ColumnRoleSource::Many(_)) => Err(format!("`{role}` must be one column")),
+        (ColumnRoleKind::Zone | ColumnRoleKind::Words, ColumnRoleSource::Sql(_))
+        | (
+            _,
+            ColumnRoleSource::Where(_)
+            | ColumnRoleSource::Value(_)
+            | ColumnRoleSource::Template(_)
+            | ColumnRoleSource::Parts(_),
+        ) => Err(format!("`{role}` must be a name in quotes")),
+        (_, ColumnRoleSource::One(_) | ColumnRoleSource::Sql(_)) => Ok(()),
     }
 }
 
-fn template_fits(template: &str) -> Result<(), String> {
-    let names = template_names(template)?;
+fn check_provider_key_template(template: &str) -> Result<(), String> {
+    let names = template_placeholder_names(template)?;
     if let Some(unknown) = names
         .iter()
-        .find(|name| !TEMPLATE_PARTS.contains(&name.as_str()))
+        .find(|name| !KEY_TEMPLATE_PLACEHOLDERS.contains(&name.as_str()))
     {
         return Err(format!(
             "unknown placeholder {{{unknown}}}. Use one of {}, or {{ sql = \"…\" }} for \
              anything else",
-            TEMPLATE_PARTS.join(", ")
+            KEY_TEMPLATE_PLACEHOLDERS.join(", ")
         ));
     }
     if names.iter().all(|name| name == "scope") {
@@ -203,58 +257,65 @@ fn template_fits(template: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn template_names(template: &str) -> Result<Vec<String>, String> {
-    let names = pieces(template)?
+fn template_placeholder_names(template: &str) -> Result<Vec<String>, String> {
+    let names = split_template(template)?
         .into_iter()
         .filter_map(|piece| match piece {
-            Piece::Placeholder(name) => Some(name),
-            Piece::Literal(_) => None,
+            TemplatePiece::Placeholder(name) => Some(name),
+            TemplatePiece::Literal(_) => None,
         });
     Ok(names.collect())
 }
 
-/// Roles that need another role, which is missing: the line of each, and what to add.
-pub(super) fn mistakes(mapping: &Mapping) -> Vec<(usize, String)> {
+/// Finds the column roles in a table mapping that depend on a role which is not mapped. Returns the configuration line
+/// of each, and what to add.
+pub(super) fn find_missing_column_role_errors(mapping: &Mapping) -> Vec<(usize, String)> {
     let mut found = Vec::new();
     for (relation, table) in &mapping.tables {
         for (role, needed) in [("lease", "locked_at"), ("points", "recovery_point")] {
-            if let Some(placed) = table.roles.get(role).filter(|_| !table.has(needed)) {
+            if let Some(placed) = table
+                .roles
+                .get(role)
+                .filter(|_| !table.has_column_role(needed))
+            {
                 found.push((
                     placed.line,
                     format!(
                         "`{role}` needs `{needed}` in {}",
-                        mapping.section(*relation)
+                        mapping.config_section_name(*relation)
                     ),
                 ));
             }
         }
-        found.extend(template_mistake(mapping, *relation, table));
+        found.extend(find_key_template_error(mapping, *relation, table));
     }
-    found.extend(link_mistake(mapping));
+    found.extend(find_record_link_error(mapping));
     found
 }
 
-fn link_mistake(mapping: &Mapping) -> Option<(usize, String)> {
+fn find_record_link_error(mapping: &Mapping) -> Option<(usize, String)> {
     let placed = mapping
         .tables
         .get(&Relation::Payments)?
         .roles
         .get("record")?;
-    let Source::Parts(parts) = &placed.source else {
+    let ColumnRoleSource::Parts(parts) = &placed.source else {
         return None;
     };
-    let section = mapping.section(Relation::IdempotencyKeys);
+    let section = mapping.config_section_name(Relation::IdempotencyKeys);
     let what = match mapping
         .tables
         .get(&Relation::IdempotencyKeys)
-        .filter(|keys| keys.from != SAME_ROW)
+        .filter(|keys| keys.from != PAYMENTS_TABLE_MARKER)
     {
         None => format!(
             "`record` links a payment to a table of idempotency records, but no such table \
              is mapped. Add {section}, or remove `record`"
         ),
         Some(keys)
-            if keys.has("scope") && parts.contains_key("key") && !parts.contains_key("scope") =>
+            if keys.has_column_role("scope")
+                && parts.contains_key("key")
+                && !parts.contains_key("scope") =>
         {
             "these records have a scope, and a key is unique only within its scope. Write \
              record = { scope = \"column\", key = \"column\" }"
@@ -262,42 +323,42 @@ fn link_mistake(mapping: &Mapping) -> Option<(usize, String)> {
         }
         Some(keys) => format!(
             "`record` names `{}`, which {section} does not map",
-            parts.keys().find(|role| !keys.has(role))?
+            parts.keys().find(|role| !keys.has_column_role(role))?
         ),
     };
     Some((placed.line, what))
 }
 
-/// A template whose placeholder has no column would give no key at all.
-fn template_mistake(
+/// Finds a placeholder of the provider key template that has no column. Such a template would give no key at all.
+fn find_key_template_error(
     mapping: &Mapping,
     relation: Relation,
-    table: &Table,
+    table: &RelationMapping,
 ) -> Option<(usize, String)> {
     let placed = table.roles.get("provider_key")?;
-    let Source::Template(template) = &placed.source else {
+    let ColumnRoleSource::Template(template) = &placed.source else {
         return None;
     };
     let has = |relation: Relation, role: &str| {
         mapping
             .tables
             .get(&relation)
-            .is_some_and(|table| table.has(role))
+            .is_some_and(|table| table.has_column_role(role))
     };
-    let is_joined = has(Relation::Payments, "record") || mapping.key_is_on_payment();
+    let is_joined = has(Relation::Payments, "record") || mapping.payments_hold_idempotency_key();
     let of_record = |role| {
         (is_joined || relation == Relation::IdempotencyKeys) && has(Relation::IdempotencyKeys, role)
     };
     let of_payment =
         |role| (is_joined || relation == Relation::Payments) && has(Relation::Payments, role);
     let is_known = |name: &&String| match name.as_str() {
-        "scope" => of_record("scope") && !mapping.key_is_on_payment(),
+        "scope" => of_record("scope") && !mapping.payments_hold_idempotency_key(),
         "key" => of_record("key"),
         "payment" => of_payment("id") || of_record("payment_id"),
         "order" => of_payment("order_id") || of_record("order_id"),
         _ => true,
     };
-    let names = template_names(template).ok()?;
+    let names = template_placeholder_names(template).ok()?;
     let unknown = names.iter().find(|name| !is_known(name))?;
     Some((
         placed.line,

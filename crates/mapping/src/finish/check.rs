@@ -2,55 +2,63 @@
 
 use strum::VariantArray as _;
 
-use super::fit::misfit;
-use super::statement::{Statement, Target, leased_relation, statements};
-use super::{Placeholder, Step, Value};
-use crate::{Relation, Schema, Source};
+use super::fit::describe_type_mismatch;
+use super::statement::{
+    WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease,
+};
+use super::{ConfiguredValue, DirectWriteAction, Placeholder};
+use crate::{ColumnRoleSource, Relation, Schema};
 
-/// A mistake and its line.
-type Wrong = (usize, String);
+/// The line number and the message of a mistake in `[finish]`.
+type FinishConfigError = (usize, String);
 
-/// # Errors
-/// The first mistake, with its line and what to write.
-pub(crate) fn check(schema: &Schema) -> Result<(), String> {
-    let Some(finish) = schema.finish() else {
+/// Checks `[finish]` against the tables. The error is the first mistake, with its line and what to write instead.
+pub(crate) fn check_finish_config(schema: &Schema) -> Result<(), String> {
+    let Some(finish) = schema.active_direct_write_config() else {
         return Ok(());
     };
-    for step in Step::VARIANTS {
+    for step in DirectWriteAction::VARIANTS {
         let Some(writes) = finish.steps.get(step) else {
             continue;
         };
-        let all = statements(schema, *step);
+        let all = direct_write_statements(schema, *step);
         let checked = all.iter().try_for_each(|statement| {
             check_columns(schema, statement)?;
             check_expressions(schema, statement)?;
-            check_status(schema, *step, statement)
+            check_written_status_is_final(schema, *step, statement)
         });
         checked
-            .and_then(|()| check_complete(schema, *step, &all).map_err(|what| (writes.line, what)))
-            .map_err(|(line, what)| schema.about_step(*step, line, &what))?;
+            .and_then(|()| {
+                check_no_row_stays_stuck(schema, *step, &all).map_err(|what| (writes.line, what))
+            })
+            .map_err(|(line, what)| schema.prefix_with_config_location(*step, line, &what))?;
     }
     Ok(())
 }
 
 impl Schema {
-    /// A message about a line of a step.
-    pub(super) fn about_step(&self, step: Step, line: usize, what: &str) -> String {
+    /// Prefixes a message with the file, the line and the section of a `[finish]` step.
+    pub(super) fn prefix_with_config_location(
+        &self,
+        step: DirectWriteAction,
+        line: usize,
+        what: &str,
+    ) -> String {
         let mapping = &self.mapping;
         let section = format!("[schemas.{}.finish.{}]", mapping.name, step.as_str());
         format!("{}:{line}: {section}: {what}", mapping.file)
     }
 }
 
-fn check_expressions(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
-    let Some(table) = statement.found(schema) else {
+fn check_expressions(schema: &Schema, statement: &WriteStatement) -> Result<(), FinishConfigError> {
+    let Some(table) = statement.catalog_table(schema) else {
         return Ok(());
     };
     for (name, value) in &statement.row.values {
         let wrong = |what: String| Err((statement.row.line, format!("the value of {name} {what}")));
         for expression in value.expressions() {
             for column in expression.columns() {
-                if !matches!(statement.target, Target::Update(_)) {
+                if !matches!(statement.target, WriteTarget::Update(_)) {
                     return wrong(format!(
                         "reads the column {column}, but a new row has no old values. Use \
                          {{record.COLUMN}} or {{payment.COLUMN}}"
@@ -69,8 +77,8 @@ fn check_expressions(schema: &Schema, statement: &Statement) -> Result<(), Wrong
                 return wrong(format!("is not valid: {why}"));
             }
         }
-        if let Some(why) =
-            misfit(schema, statement, name).filter(|_| matches!(value, Value::Sql(_)))
+        if let Some(why) = describe_type_mismatch(schema, statement, name)
+            .filter(|_| matches!(value, ConfiguredValue::Sql(_)))
         {
             return Err((statement.row.line, why));
         }
@@ -78,10 +86,13 @@ fn check_expressions(schema: &Schema, statement: &Statement) -> Result<(), Wrong
     Ok(())
 }
 
-fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
+fn check_columns(schema: &Schema, statement: &WriteStatement) -> Result<(), FinishConfigError> {
     let wrong = |what: String| Err((statement.row.line, what));
     let name = &statement.table;
-    let Some(table) = statement.found(schema).filter(|table| table.is_table) else {
+    let Some(table) = statement
+        .catalog_table(schema)
+        .filter(|table| table.is_table)
+    else {
         return wrong(format!(
             "{name} is not a table that this database user can see. A view or a SELECT \
              cannot be written to. Map the table itself, with {{ sql = \"…\" }} for computed \
@@ -99,7 +110,7 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
             table.column_names()
         ));
     }
-    let is_insert = !matches!(statement.target, Target::Update(_));
+    let is_insert = !matches!(statement.target, WriteTarget::Update(_));
     let lacking = table.columns.iter().find(|column| {
         !column.is_nullable
             && !column.has_default
@@ -111,13 +122,18 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
             column.name
         ));
     }
-    for placeholder in statement.row.values.values().flat_map(Value::placeholders) {
+    for placeholder in statement
+        .row
+        .values
+        .values()
+        .flat_map(ConfiguredValue::placeholders)
+    {
         let (relation, column) = match placeholder {
             Placeholder::Record(column) => (Relation::IdempotencyKeys, column),
             Placeholder::Payment(column) => (Relation::Payments, column),
             Placeholder::Named(_) => continue,
         };
-        let Some(found) = schema.found(relation) else {
+        let Some(found) = schema.catalog_table(relation) else {
             return wrong(format!(
                 "a placeholder names a column of {}, which is not mapped to a table",
                 relation.as_str()
@@ -134,27 +150,33 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
     Ok(())
 }
 
-/// The status that is written must be one that the mapping itself calls finished.
-fn check_status(schema: &Schema, step: Step, statement: &Statement) -> Result<(), Wrong> {
+/// Checks that the status which a `[finish]` statement writes is one that the table mapping defines as final.
+fn check_written_status_is_final(
+    schema: &Schema,
+    step: DirectWriteAction,
+    statement: &WriteStatement,
+) -> Result<(), FinishConfigError> {
     let (relation, states): (_, &[&str]) = match (&statement.target, step) {
-        (Target::Update(Relation::IdempotencyKeys), Step::Adopt) => {
+        (WriteTarget::Update(Relation::IdempotencyKeys), DirectWriteAction::Adopt) => {
             (Relation::IdempotencyKeys, &["done"])
         }
-        (Target::Update(Relation::IdempotencyKeys), Step::Fail) => {
+        (WriteTarget::Update(Relation::IdempotencyKeys), DirectWriteAction::Fail) => {
             (Relation::IdempotencyKeys, &["done", "failed"])
         }
-        (Target::Update(Relation::Payments) | Target::InsertPayment, Step::Adopt) => {
-            (Relation::Payments, &["succeeded"])
-        }
-        (Target::Update(Relation::Payments) | Target::InsertPayment, Step::Fail) => {
-            (Relation::Payments, &["failed"])
-        }
+        (
+            WriteTarget::Update(Relation::Payments) | WriteTarget::InsertPayment,
+            DirectWriteAction::Adopt,
+        ) => (Relation::Payments, &["succeeded"]),
+        (
+            WriteTarget::Update(Relation::Payments) | WriteTarget::InsertPayment,
+            DirectWriteAction::Fail,
+        ) => (Relation::Payments, &["failed"]),
         _ => return Ok(()),
     };
-    let table = schema.bound(relation).table;
-    let sources: Vec<&Source> = states
+    let table = schema.mapped_relation(relation).table;
+    let sources: Vec<&ColumnRoleSource> = states
         .iter()
-        .filter_map(|state| table.source(state))
+        .filter_map(|state| table.column_role_source(state))
         .collect();
     if sources.is_empty() {
         return Err((
@@ -162,25 +184,26 @@ fn check_status(schema: &Schema, step: Step, statement: &Statement) -> Result<()
             format!(
                 "map `{}` in {} first, so that the result can be verified after the change",
                 states.join("` or `"),
-                schema.mapping.section(relation)
+                schema.mapping.config_section_name(relation)
             ),
         ));
     }
-    let Some(column) = table
-        .column("status")
-        .filter(|_| sources.iter().all(|source| !source.words().is_empty()))
-    else {
+    let Some(column) = table.column_name_for_role("status").filter(|_| {
+        sources
+            .iter()
+            .all(|source| !source.column_names_or_status_values().is_empty())
+    }) else {
         return Ok(());
     };
     let words: Vec<&str> = sources
         .iter()
-        .flat_map(|source| source.words())
+        .flat_map(|source| source.column_names_or_status_values())
         .map(String::as_str)
         .collect();
     let value = statement.row.values.get(column);
-    match value.and_then(Value::constant) {
+    match value.and_then(ConfiguredValue::as_constant) {
         // The function checks the result of an expression after it has written the row.
-        None if matches!(value, Some(Value::Sql(_))) => Ok(()),
+        None if matches!(value, Some(ConfiguredValue::Sql(_))) => Ok(()),
         Some(word) if words.contains(&word) => Ok(()),
         Some(_) | None => Err((
             statement.row.line,
@@ -193,14 +216,18 @@ fn check_status(schema: &Schema, step: Step, statement: &Statement) -> Result<()
     }
 }
 
-/// A step must finish everything that would otherwise stay stuck.
-fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), String> {
-    let has = |target: Target| all.iter().any(|statement| statement.target == target);
-    if matches!(step, Step::Hold | Step::Release) {
-        let table = leased_relation(schema).and_then(|relation| schema.table(relation));
+/// Checks that a step of `[finish]` writes every row that would otherwise stay stuck.
+fn check_no_row_stays_stuck(
+    schema: &Schema,
+    step: DirectWriteAction,
+    all: &[WriteStatement],
+) -> Result<(), String> {
+    let has = |target: WriteTarget| all.iter().any(|statement| statement.target == target);
+    if matches!(step, DirectWriteAction::Hold | DirectWriteAction::Release) {
+        let table = find_table_with_lease(schema).and_then(|relation| schema.table(relation));
         let is_written = table.is_some_and(|table| {
             table
-                .column(if table.has("lease_until") {
+                .column_name_for_role(if table.has_column_role("lease_until") {
                     "lease_until"
                 } else {
                     "locked_at"
@@ -219,11 +246,11 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
             ),
         };
     }
-    if let Some(table) =
-        schema.mapping.tables.values().find(|table| {
-            table.has("locked_at") && !table.has("lease_until") && !table.has("lease")
-        })
-    {
+    if let Some(table) = schema.mapping.tables.values().find(|table| {
+        table.has_column_role("locked_at")
+            && !table.has_column_role("lease_until")
+            && !table.has_column_role("lease")
+    }) {
         return Err(format!(
             "the duration of a lock on {} is not known. Next to locked_at, add your \
              service's value, such as lease = \"60s\"",
@@ -231,22 +258,23 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
         ));
     }
     let has_records = schema.table(Relation::IdempotencyKeys).is_some();
-    let is_unfinished = schema.has("payments.unfinished").is_ok();
+    let is_unfinished = schema.require_mapped("payments.unfinished").is_ok();
     if has_records
         && is_unfinished
-        && schema.has("payments.record").is_err()
-        && has(Target::Update(Relation::IdempotencyKeys))
+        && schema.require_mapped("payments.record").is_err()
+        && has(WriteTarget::Update(Relation::IdempotencyKeys))
     {
         return Err(format!(
             "a record and its payment are finished together, but the mapping does not link \
              them. Add record = {{ scope = \"…\", key = \"…\" }} to {}, with the payment's columns \
              that hold them. If it has none, write the key as {{ sql = \"…\" }}",
-            schema.mapping.section(Relation::Payments)
+            schema.mapping.config_section_name(Relation::Payments)
         ));
     }
     // Some services keep no payment row for a decline. A payment that has one is then refused.
-    let fails_record_alone = step == Step::Fail && has(Target::Update(Relation::IdempotencyKeys));
-    if is_unfinished && !has(Target::Update(Relation::Payments)) && !fails_record_alone {
+    let fails_record_alone =
+        step == DirectWriteAction::Fail && has(WriteTarget::Update(Relation::IdempotencyKeys));
+    if is_unfinished && !has(WriteTarget::Update(Relation::Payments)) && !fails_record_alone {
         return Err(
             "the payment would stay unfinished after this step. Add payments = { … } with its \
              new status"
@@ -254,18 +282,18 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
         );
     }
     let is_record_resumed =
-        has_records && (schema.has("payments.record").is_ok() || !is_unfinished);
-    if is_record_resumed && !has(Target::Update(Relation::IdempotencyKeys)) {
+        has_records && (schema.require_mapped("payments.record").is_ok() || !is_unfinished);
+    if is_record_resumed && !has(WriteTarget::Update(Relation::IdempotencyKeys)) {
         return Err(
             "the idempotency record would stay in progress after this step. Add \
              idempotency_keys = { … } with its new status and response"
                 .to_owned(),
         );
     }
-    if has(Target::InsertPayment) && !has_records {
+    if has(WriteTarget::InsertPayment) && !has_records {
         return Err(format!(
             "the mapping has no state for unfinished payments. Map `open` in {}",
-            schema.mapping.section(Relation::Payments)
+            schema.mapping.config_section_name(Relation::Payments)
         ));
     }
     Ok(())

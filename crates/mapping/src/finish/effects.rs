@@ -1,60 +1,77 @@
 //! What a step does to an operation, as far as a plan shows it and its result is verified.
 
-use super::statement::{Statement, Target, counting_relation, statements};
-use super::{Placeholder, Step, Value};
-use crate::profile::Effects;
+use super::statement::{
+    WriteStatement, WriteTarget, direct_write_statements, find_table_with_attempt_counter,
+};
+use super::{ConfiguredValue, DirectWriteAction, Placeholder};
+use crate::profile::DirectWriteEffects;
 use crate::{Relation, Schema};
-use payments::terms::{ColumnWrite, RecordWrite};
+use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWrite};
 
-/// Returns `None` when the step is left to the service.
-pub(crate) fn effects(schema: &Schema, step: Step) -> Option<Effects> {
-    let all = statements(schema, step);
-    let with = |target: Target| all.iter().find(|statement| statement.target == target);
-    let role = |relation: Relation, role: &str| schema.bound(relation).source(role);
-    let keys = with(Target::Update(Relation::IdempotencyKeys));
+/// Returns what the installed database function writes for a step of `[finish]`, or `None` if that step is left to the
+/// payment service.
+pub(crate) fn direct_write_effects(
+    schema: &Schema,
+    step: DirectWriteAction,
+) -> Option<DirectWriteEffects> {
+    let all = direct_write_statements(schema, step);
+    let with = |target: WriteTarget| all.iter().find(|statement| statement.target == target);
+    let role =
+        |relation: Relation, role: &str| schema.mapped_relation(relation).column_role_source(role);
+    let keys = with(WriteTarget::Update(Relation::IdempotencyKeys));
     let record = keys.map(|statement| {
         let column = schema
             .table(Relation::IdempotencyKeys)
-            .and_then(|keys| keys.column("response_code"));
-        let code =
-            column.and_then(|column| statement.row.values.get(column)?.constant()?.parse().ok());
-        RecordWrite::Done { code }
+            .and_then(|keys| keys.column_name_for_role("response_code"));
+        let code = column.and_then(|column| {
+            statement
+                .row
+                .values
+                .get(column)?
+                .as_constant()?
+                .parse()
+                .ok()
+        });
+        IdempotencyRecordWrite::Done { code }
     });
     let has_triggers = all.iter().any(|statement| {
         statement
-            .found(schema)
+            .catalog_table(schema)
             .is_some_and(|table| table.has_triggers)
     });
     let column_write = |is_written: bool| match (is_written, has_triggers) {
-        (true, _) => ColumnWrite::Written,
-        (false, true) => ColumnWrite::LeftToTriggers,
-        (false, false) => ColumnWrite::None,
+        (true, _) => ColumnWriteOnResume::Written,
+        (false, true) => ColumnWriteOnResume::LeftToTriggers,
+        (false, false) => ColumnWriteOnResume::None,
     };
-    let stores_charge = |statement: &Statement| {
+    let stores_charge = |statement: &WriteStatement| {
         let relation = match statement.target {
-            Target::Update(relation) => relation,
-            Target::InsertPayment => Relation::Payments,
-            Target::Insert(_) => return false,
+            WriteTarget::Update(relation) => relation,
+            WriteTarget::InsertPayment => Relation::Payments,
+            WriteTarget::Insert(_) => return false,
         };
         let mut placeholders = statement
-            .values_for(role(relation, "provider_ref"))
-            .flat_map(Value::placeholders);
+            .values_for_mapped_column(role(relation, "provider_ref"))
+            .flat_map(ConfiguredValue::placeholders);
         placeholders.any(|placeholder| *placeholder == Placeholder::Named("ref"))
     };
     let expires_at = role(Relation::IdempotencyKeys, "expires_at");
     let payments = [
-        with(Target::Update(Relation::Payments)),
-        with(Target::InsertPayment),
+        with(WriteTarget::Update(Relation::Payments)),
+        with(WriteTarget::InsertPayment),
     ];
-    (!all.is_empty()).then(|| Effects {
-        record: record.unwrap_or(RecordWrite::None),
-        updates_payment: with(Target::Update(Relation::Payments)).is_some(),
-        inserts_payment: with(Target::InsertPayment).is_some(),
-        attempt_on: counting_relation(schema),
-        needs_order: with(Target::InsertPayment)
-            .is_some_and(|payment| payment.uses(|used| *used == Placeholder::Named("order"))),
-        order: column_write(with(Target::Update(Relation::Orders)).is_some()),
-        expiry: column_write(keys.is_some_and(|keys| keys.values_for(expires_at).next().is_some())),
+    (!all.is_empty()).then(|| DirectWriteEffects {
+        record: record.unwrap_or(IdempotencyRecordWrite::None),
+        updates_payment: with(WriteTarget::Update(Relation::Payments)).is_some(),
+        inserts_payment: with(WriteTarget::InsertPayment).is_some(),
+        attempt_on: find_table_with_attempt_counter(schema),
+        needs_order: with(WriteTarget::InsertPayment).is_some_and(|payment| {
+            payment.uses_placeholder(|used| *used == Placeholder::Named("order"))
+        }),
+        order: column_write(with(WriteTarget::Update(Relation::Orders)).is_some()),
+        expiry: column_write(
+            keys.is_some_and(|keys| keys.values_for_mapped_column(expires_at).next().is_some()),
+        ),
         charge_on: [
             payments
                 .into_iter()

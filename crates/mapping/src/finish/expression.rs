@@ -7,68 +7,75 @@
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer, Word};
 
-use super::value::{Piece, Placeholder, pieces};
-use crate::gate::{self, Form};
+use super::value::{Placeholder, TemplatePiece, split_template};
+use crate::gate::{self, SqlTextKind};
 
-const KEYWORDS: &str = "and array as between case distinct else end false for from ilike in is like not null or then true when";
+const ALLOWED_KEYWORDS: &str = "and array as between case distinct else end false for from ilike in is like not null or then true when";
 
 /// SQL syntax that looks like a call, and cannot be qualified with a schema.
-const CALL_SYNTAX: &str = "cast coalesce extract greatest least nullif position substring trim";
+const FUNCTION_LIKE_KEYWORDS: &str =
+    "cast coalesce extract greatest least nullif position substring trim";
 
 /// The functions of `pg_catalog` that an expression may call. None of them reads a table or changes anything.
-pub const FUNCTIONS: &str = "abs array_append array_remove btrim ceil chr concat concat_ws convert_from convert_to date_part date_trunc \
+pub const ALLOWED_FUNCTIONS: &str = "abs array_append array_remove btrim ceil chr concat concat_ws convert_from convert_to date_part date_trunc \
     decode div encode floor format gen_random_uuid initcap json_build_array json_build_object json_strip_nulls jsonb_build_array \
     jsonb_build_object jsonb_insert jsonb_set jsonb_strip_nulls jsonb_typeof left length lower lpad ltrim make_interval md5 mod \
     regexp_replace replace right round rpad rtrim sha224 sha256 sha384 sha512 split_part strpos substr timezone to_char to_json \
     to_jsonb to_timestamp translate trunc upper";
 
-const TYPES: &str = "bigint bool boolean bytea date decimal float8 int int2 int4 int8 integer interval json jsonb numeric smallint \
+const ALLOWED_CAST_TYPES: &str = "bigint bool boolean bytea date decimal float8 int int2 int4 int8 integer interval json jsonb numeric smallint \
     text timestamp timestamptz uuid varchar";
 
-/// The functions that return the current time. They stand for `{now}`, so that all values of a step have the same time.
-const CLOCKS: &str = "clock_timestamp now statement_timestamp transaction_timestamp";
+/// The SQL functions that return the current time. They are treated as `{now}`, so that all values of a `[finish]` step
+/// have the same time.
+const CURRENT_TIME_FUNCTIONS: &str =
+    "clock_timestamp now statement_timestamp transaction_timestamp";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Expression {
-    pub(super) parts: Vec<Part>,
-    /// Whether it spells out NULL as a result. Any other NULL refuses the row.
+    pub(super) parts: Vec<ExpressionPart>,
+    /// Whether the expression explicitly has NULL as a possible result. If it does not, a NULL result causes the row to
+    /// be refused.
     pub(super) may_be_null: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
+pub(super) enum ExpressionPart {
     Sql(String),
-    /// A column of the row as it is before the step.
+    /// A column of the row, with its value from before the `[finish]` step writes it.
     Column(String),
     Placeholder(Placeholder),
 }
 
 /// A token of the expression, or a whole placeholder.
 #[derive(Debug, Clone, PartialEq)]
-enum Item {
+enum ExpressionToken {
     Token(Token),
     Placeholder(Placeholder),
 }
 
 /// An open parenthesis: the function that it belongs to, and the number of arguments before the current one.
-struct OpenCall {
+struct UnclosedFunctionCall {
     function: String,
     commas: usize,
 }
 
 impl Expression {
-    /// # Errors
-    /// It is not one expression, or uses something that is not allowed. The message says what to write.
+    /// Parses a scalar SQL expression. Fails if the text is not one expression, or uses something that is not allowed.
+    /// The error says what to write instead.
     pub fn parse(text: &str) -> Result<Self, String> {
         let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
             .with_unescape(false)
             .tokenize()
             .map_err(|error| error.message)?;
-        let items = with_placeholders(tokens)?;
-        let plain: Vec<String> = items.iter().map(Item::as_plain_sql).collect();
-        gate::read(Form::Condition, &plain.join(" "))
+        let items = group_placeholder_tokens(tokens)?;
+        let plain: Vec<String> = items
+            .iter()
+            .map(ExpressionToken::to_sql_with_null_placeholder)
+            .collect();
+        gate::validate_sql(SqlTextKind::Condition, &plain.join(" "))
             .map_err(|refused| refused.why.replace("one condition", "one expression"))?;
-        let mut reader = Reader {
+        let mut reader = ExpressionParser {
             rest: &items,
             previous: String::new(),
             calls: Vec::new(),
@@ -78,28 +85,28 @@ impl Expression {
             },
         };
         while !reader.rest.is_empty() {
-            reader.read_next()?;
+            reader.parse_next_token()?;
         }
         Ok(reader.expression)
     }
 
     pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
-            Part::Column(name) => Some(name.as_str()),
-            Part::Sql(_) | Part::Placeholder(_) => None,
+            ExpressionPart::Column(name) => Some(name.as_str()),
+            ExpressionPart::Sql(_) | ExpressionPart::Placeholder(_) => None,
         })
     }
 
     pub(super) fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
         self.parts.iter().filter_map(|part| match part {
-            Part::Placeholder(placeholder) => Some(placeholder),
-            Part::Sql(_) | Part::Column(_) => None,
+            ExpressionPart::Placeholder(placeholder) => Some(placeholder),
+            ExpressionPart::Sql(_) | ExpressionPart::Column(_) => None,
         })
     }
 }
 
-impl Item {
-    fn as_plain_sql(&self) -> String {
+impl ExpressionToken {
+    fn to_sql_with_null_placeholder(&self) -> String {
         match self {
             Self::Token(token) => token.to_string(),
             Self::Placeholder(_) => "(NULL)".to_owned(),
@@ -107,17 +114,17 @@ impl Item {
     }
 
     /// The token in lower case, as keywords are compared. A quoted name keeps its quotes, so it is no keyword.
-    fn spelling(&self) -> String {
-        self.as_plain_sql().to_lowercase()
+    fn lowercase_text(&self) -> String {
+        self.to_sql_with_null_placeholder().to_lowercase()
     }
 }
 
-fn is_listed(list: &str, word: &str) -> bool {
+fn is_in_word_list(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
 /// Drops white space and comments, and joins the tokens of each placeholder.
-fn with_placeholders(tokens: Vec<Token>) -> Result<Vec<Item>, String> {
+fn group_placeholder_tokens(tokens: Vec<Token>) -> Result<Vec<ExpressionToken>, String> {
     let mut tokens = tokens
         .into_iter()
         .filter(|token| !matches!(token, Token::Whitespace(_)))
@@ -125,7 +132,7 @@ fn with_placeholders(tokens: Vec<Token>) -> Result<Vec<Item>, String> {
     let mut items = Vec::new();
     while let Some(token) = tokens.next() {
         if token != Token::LBrace {
-            items.push(Item::Token(token));
+            items.push(ExpressionToken::Token(token));
             continue;
         }
         let name: String = std::iter::from_fn(|| tokens.next_if(|next| *next != Token::RBrace))
@@ -134,62 +141,70 @@ fn with_placeholders(tokens: Vec<Token>) -> Result<Vec<Item>, String> {
         if tokens.next().is_none() {
             return Err("a { is not closed".to_owned());
         }
-        items.push(Item::Placeholder(name.parse()?));
+        items.push(ExpressionToken::Placeholder(name.parse()?));
     }
     Ok(items)
 }
 
-struct Reader<'i> {
-    rest: &'i [Item],
-    /// The spelling of the last item that was read.
+struct ExpressionParser<'i> {
+    rest: &'i [ExpressionToken],
+    /// The text of the last token that was read.
     previous: String,
-    calls: Vec<OpenCall>,
+    calls: Vec<UnclosedFunctionCall>,
     expression: Expression,
 }
 
-impl Reader<'_> {
-    fn read_next(&mut self) -> Result<(), String> {
+impl ExpressionParser<'_> {
+    fn parse_next_token(&mut self) -> Result<(), String> {
         let Some((item, rest)) = self.rest.split_first() else {
             return Ok(());
         };
         self.rest = rest;
         let part = match item {
-            Item::Placeholder(placeholder) => {
+            ExpressionToken::Placeholder(placeholder) => {
                 self.expression.may_be_null |= *placeholder == Placeholder::Named("null");
-                Part::Placeholder(placeholder.clone())
+                ExpressionPart::Placeholder(placeholder.clone())
             }
-            Item::Token(Token::Word(word)) => self.word(word, &item.spelling())?,
-            Item::Token(Token::SingleQuotedString(text)) => {
-                self.check_literal(text)?;
-                Part::Sql(item.as_plain_sql())
+            ExpressionToken::Token(Token::Word(word)) => {
+                self.parse_word(word, &item.lowercase_text())?
             }
-            Item::Token(token) => {
-                self.track_calls(token)?;
-                Part::Sql(token.to_string())
+            ExpressionToken::Token(Token::SingleQuotedString(text)) => {
+                self.reject_quoted_placeholder(text)?;
+                ExpressionPart::Sql(item.to_sql_with_null_placeholder())
+            }
+            ExpressionToken::Token(token) => {
+                self.track_function_call_nesting(token)?;
+                ExpressionPart::Sql(token.to_string())
             }
         };
         self.expression.parts.push(part);
-        self.previous = item.spelling();
+        self.previous = item.lowercase_text();
         Ok(())
     }
 
-    /// Skips the next items if they are spelled like this.
-    fn skip(&mut self, words: &[&str]) -> bool {
+    /// Skips the next tokens if they match these words.
+    fn skip_matching_words(&mut self, words: &[&str]) -> bool {
         let Some((next, rest)) = self.rest.split_at_checked(words.len()) else {
             return false;
         };
-        let is_next = next.iter().map(Item::spelling).eq(words.iter().copied());
+        let is_next = next
+            .iter()
+            .map(ExpressionToken::lowercase_text)
+            .eq(words.iter().copied());
         if is_next {
             self.rest = rest;
         }
         is_next
     }
 
-    fn word(&mut self, word: &Word, spelling: &str) -> Result<Part, String> {
-        let sql = |text: &str| Ok(Part::Sql(text.to_uppercase()));
+    fn parse_word(&mut self, word: &Word, spelling: &str) -> Result<ExpressionPart, String> {
+        let sql = |text: &str| Ok(ExpressionPart::Sql(text.to_uppercase()));
         let next = self.rest.first();
-        let is_call = next == Some(&Item::Token(Token::LParen));
-        let is_typed_literal = matches!(next, Some(Item::Token(Token::SingleQuotedString(_))));
+        let is_call = next == Some(&ExpressionToken::Token(Token::LParen));
+        let is_typed_literal = matches!(
+            next,
+            Some(ExpressionToken::Token(Token::SingleQuotedString(_)))
+        );
         let starts_call_of = |function: &str| {
             self.previous == "("
                 && self
@@ -198,90 +213,91 @@ impl Reader<'_> {
                     .is_some_and(|call| call.function == function)
         };
         if ["::", "as"].contains(&self.previous.as_str()) {
-            return self.type_name(spelling);
+            return self.parse_cast_type(spelling);
         }
         if (starts_call_of("extract") && word.quote_style.is_none())
-            || (starts_call_of("trim") && is_listed("both leading trailing", spelling))
-            || next == Some(&Item::Token(Token::RArrow)) && word.quote_style.is_none()
-            || (is_typed_literal && is_listed(TYPES, spelling))
+            || (starts_call_of("trim") && is_in_word_list("both leading trailing", spelling))
+            || next == Some(&ExpressionToken::Token(Token::RArrow)) && word.quote_style.is_none()
+            || (is_typed_literal && is_in_word_list(ALLOWED_CAST_TYPES, spelling))
         {
             return sql(spelling);
         }
-        if is_listed("select table values with exists", spelling) {
+        if is_in_word_list("select table values with exists", spelling) {
             return Err(
                 "an expression cannot have a subquery. Use the columns of the row itself, \
                  {record.COLUMN} or {payment.COLUMN}"
                     .to_owned(),
             );
         }
-        if is_listed(KEYWORDS, spelling) {
+        if is_in_word_list(ALLOWED_KEYWORDS, spelling) {
             self.expression.may_be_null |=
                 spelling == "null" && !["is", "not", ","].contains(&self.previous.as_str());
             return sql(spelling);
         }
-        if spelling == "at" && self.skip(&["time", "zone"]) {
+        if spelling == "at" && self.skip_matching_words(&["time", "zone"]) {
             return sql("at time zone");
         }
         if spelling == "current_timestamp"
-            || (is_listed(CLOCKS, spelling) && self.skip(&["(", ")"]))
+            || (is_in_word_list(CURRENT_TIME_FUNCTIONS, spelling)
+                && self.skip_matching_words(&["(", ")"]))
         {
-            return Ok(Part::Placeholder(Placeholder::Named("now")));
+            return Ok(ExpressionPart::Placeholder(Placeholder::Named("now")));
         }
         if is_call {
-            return self.function(spelling);
+            return self.parse_function_name(spelling);
         }
-        if spelling == "pg_catalog" && self.skip(&["."]) {
-            return Ok(Part::Sql(String::new()));
+        if spelling == "pg_catalog" && self.skip_matching_words(&["."]) {
+            return Ok(ExpressionPart::Sql(String::new()));
         }
         if spelling == "t"
             && let [
-                Item::Token(Token::Period),
-                Item::Token(Token::Word(column)),
+                ExpressionToken::Token(Token::Period),
+                ExpressionToken::Token(Token::Word(column)),
                 rest @ ..,
             ] = self.rest
-            && rest.first() != Some(&Item::Token(Token::LParen))
+            && rest.first() != Some(&ExpressionToken::Token(Token::LParen))
         {
             self.rest = rest;
-            return Ok(column_of(column));
+            return Ok(parse_column_name(column));
         }
-        Ok(column_of(word))
+        Ok(parse_column_name(word))
     }
 
-    fn type_name(&mut self, spelling: &str) -> Result<Part, String> {
+    fn parse_cast_type(&mut self, spelling: &str) -> Result<ExpressionPart, String> {
         let name = match spelling {
-            "double" if self.skip(&["precision"]) => "float8",
-            "timestamp" if self.skip(&["with", "time", "zone"]) => "timestamptz",
-            "timestamp" if self.skip(&["without", "time", "zone"]) => "timestamp",
-            listed if is_listed(TYPES, listed) => listed,
+            "double" if self.skip_matching_words(&["precision"]) => "float8",
+            "timestamp" if self.skip_matching_words(&["with", "time", "zone"]) => "timestamptz",
+            "timestamp" if self.skip_matching_words(&["without", "time", "zone"]) => "timestamp",
+            listed if is_in_word_list(ALLOWED_CAST_TYPES, listed) => listed,
             other => {
                 return Err(format!(
                     "a cast to {other} is not allowed. The result is converted to the column's \
                      type without one. The allowed types are {}",
-                    TYPES.replace(' ', ", ")
+                    ALLOWED_CAST_TYPES.replace(' ', ", ")
                 ));
             }
         };
-        Ok(Part::Sql(name.to_owned()))
+        Ok(ExpressionPart::Sql(name.to_owned()))
     }
 
-    fn function(&mut self, name: &str) -> Result<Part, String> {
-        if is_listed(CALL_SYNTAX, name) {
+    fn parse_function_name(&mut self, name: &str) -> Result<ExpressionPart, String> {
+        if is_in_word_list(FUNCTION_LIKE_KEYWORDS, name) {
             self.expression.may_be_null |= name == "nullif" && self.calls.is_empty();
-            Ok(Part::Sql(name.to_owned()))
-        } else if is_listed(FUNCTIONS, name) {
-            Ok(Part::Sql(format!("pg_catalog.{name}")))
+            Ok(ExpressionPart::Sql(name.to_owned()))
+        } else if is_in_word_list(ALLOWED_FUNCTIONS, name) {
+            Ok(ExpressionPart::Sql(format!("pg_catalog.{name}")))
         } else {
             Err(format!(
                 "the function {name} is not allowed. Use now, {}, {}",
-                CALL_SYNTAX.replace(' ', ", "),
-                FUNCTIONS.replace(' ', ", ")
+                FUNCTION_LIKE_KEYWORDS.replace(' ', ", "),
+                ALLOWED_FUNCTIONS.replace(' ', ", ")
             ))
         }
     }
 
-    fn track_calls(&mut self, token: &Token) -> Result<(), String> {
+    fn track_function_call_nesting(&mut self, token: &Token) -> Result<(), String> {
         if *token == Token::LParen {
-            self.calls.push(OpenCall {
+            self.calls.push(UnclosedFunctionCall {
                 function: self.previous.clone(),
                 commas: 0,
             });
@@ -300,17 +316,17 @@ impl Reader<'_> {
     }
 
     /// Refuses a placeholder between quotes, which would be stored as it is. A JSON path such as `'{ref}'` only looks like one.
-    fn check_literal(&self, text: &str) -> Result<(), String> {
+    fn reject_quoted_placeholder(&self, text: &str) -> Result<(), String> {
         let is_path = ["#>", "#>>"].contains(&self.previous.as_str())
             || self.calls.last().is_some_and(|call| {
-                call.commas == 1 && is_listed("jsonb_set jsonb_insert", &call.function)
+                call.commas == 1 && is_in_word_list("jsonb_set jsonb_insert", &call.function)
             });
         let inner = text.split_inclusive('}').filter_map(|piece| {
             let start = piece.rfind('{')?;
-            pieces(piece.get(start..)?).ok()?.pop()
+            split_template(piece.get(start..)?).ok()?.pop()
         });
         for piece in inner.filter(|_| !is_path) {
-            if let Piece::Placeholder(name) = piece
+            if let TemplatePiece::Placeholder(name) = piece
                 && name.parse::<Placeholder>().is_ok()
             {
                 return Err(format!(
@@ -323,8 +339,8 @@ impl Reader<'_> {
     }
 }
 
-fn column_of(word: &Word) -> Part {
-    Part::Column(if word.quote_style.is_some() {
+fn parse_column_name(word: &Word) -> ExpressionPart {
+    ExpressionPart::Column(if word.quote_style.is_some() {
         word.value.replace("\"\"", "\"")
     } else {
         word.value.to_lowercase()
@@ -338,9 +354,9 @@ mod tests {
     fn rebuilt(text: &str) -> String {
         let parts = Expression::parse(text).unwrap().parts.into_iter();
         let words = parts.map(|part| match part {
-            Part::Sql(sql) => sql,
-            Part::Column(name) => format!("<{name}>"),
-            Part::Placeholder(placeholder) => format!("{placeholder:?}"),
+            ExpressionPart::Sql(sql) => sql,
+            ExpressionPart::Column(name) => format!("<{name}>"),
+            ExpressionPart::Placeholder(placeholder) => format!("{placeholder:?}"),
         });
         words.collect::<Vec<_>>().join(" ")
     }

@@ -4,17 +4,17 @@ use std::fmt::Write as _;
 
 use strum::VariantArray as _;
 
-use super::render::{VALUES, expression_sql, placeholder_type};
-use super::statement::{Statement, Target, statements};
-use super::{Expression, Piece, Placeholder, Step, Value};
+use super::render::{PLACEHOLDER_VALUES_VARIABLE, expression_sql, placeholder_type};
+use super::statement::{WriteStatement, WriteTarget, direct_write_statements};
+use super::{ConfiguredValue, DirectWriteAction, Expression, Placeholder, TemplatePiece};
 use crate::Schema;
 use crate::database::Database;
-use crate::sql::{TypeClass, literal};
+use crate::sql::{SqlTypeFamily, quote_literal};
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
 /// The placeholders whose text is never a number, a time or a UUID.
-const WORDS: &[&str] = &[
+const TEXT_ONLY_PLACEHOLDERS: &[&str] = &[
     "currency",
     "currency_lower",
     "provider",
@@ -24,27 +24,27 @@ const WORDS: &[&str] = &[
 ];
 
 /// Asks the server for the type of each expression, or for the reason why it is not valid. The statements are only prepared.
-pub(crate) async fn describe_expressions(
+pub(crate) async fn fetch_expression_types(
     schema: &mut Schema,
     reading: &mut impl Database,
 ) -> Result<(), StoreError> {
-    let all: Vec<Statement> = Step::VARIANTS
+    let all: Vec<WriteStatement> = DirectWriteAction::VARIANTS
         .iter()
-        .flat_map(|step| statements(schema, *step))
+        .flat_map(|step| direct_write_statements(schema, *step))
         .collect();
     for statement in &all {
-        let Some(table) = statement.found(schema) else {
+        let Some(table) = statement.catalog_table(schema) else {
             continue;
         };
-        let mut from = format!("(SELECT NULL::jsonb AS {VALUES}) AS v");
-        if matches!(statement.target, Target::Update(_)) {
-            write!(from, ", {} AS t", table.whole_name()).ok();
+        let mut from = format!("(SELECT NULL::jsonb AS {PLACEHOLDER_VALUES_VARIABLE}) AS v");
+        if matches!(statement.target, WriteTarget::Update(_)) {
+            write!(from, ", {} AS t", table.qualified_name()).ok();
         }
         let expressions: Vec<&Expression> = statement
             .row
             .values
             .values()
-            .flat_map(Value::expressions)
+            .flat_map(ConfiguredValue::expressions)
             .collect();
         for expression in expressions {
             let key = (statement.table.clone(), expression.clone());
@@ -56,7 +56,7 @@ pub(crate) async fn describe_expressions(
                 expression_sql(schema, expression)
             );
             let described = match reading
-                .describe(&Checked::written("the server", select, ""))
+                .describe(&Checked::from_generated_sql("the server", select, ""))
                 .await
             {
                 Ok(columns) => Ok(columns.into_values().next().unwrap_or_default()),
@@ -72,7 +72,7 @@ pub(crate) async fn describe_expressions(
 }
 
 impl Schema {
-    /// The type of an expression in a row of this table; empty if it is not known.
+    /// Returns the SQL type of a `[finish]` expression for this table, or an empty string if the type is not known.
     pub(super) fn expression_type(&self, table: &str, expression: &Expression) -> &str {
         let described = self
             .expression_types
@@ -84,40 +84,56 @@ impl Schema {
 }
 
 /// Says why the value of a column can never be stored in it, as far as the types show that.
-pub(super) fn misfit(schema: &Schema, statement: &Statement, name: &str) -> Option<String> {
-    let column = statement.found(schema)?.column(name)?;
+pub(super) fn describe_type_mismatch(
+    schema: &Schema,
+    statement: &WriteStatement,
+    name: &str,
+) -> Option<String> {
+    let column = statement.catalog_table(schema)?.column(name)?;
     let value = statement.row.values.get(name)?;
-    let wanted = TypeClass::of(&column.type_name);
+    let wanted = SqlTypeFamily::from_type_name(&column.type_name);
     let is_typed = matches!(
         wanted,
-        TypeClass::Integer | TypeClass::Number | TypeClass::Time | TypeClass::Boolean
+        SqlTypeFamily::Integer
+            | SqlTypeFamily::Number
+            | SqlTypeFamily::Time
+            | SqlTypeFamily::Boolean
     );
     let given = match value {
-        Value::Sql(expression) => schema.expression_type(&statement.table, expression),
-        Value::List(_) | Value::Object(_) => "jsonb",
-        Value::Text(pieces) => match pieces.as_slice() {
-            [Piece::Placeholder(Placeholder::Named("null"))] if !column.is_nullable => {
+        ConfiguredValue::Sql(expression) => schema.expression_type(&statement.table, expression),
+        ConfiguredValue::List(_) | ConfiguredValue::Object(_) => "jsonb",
+        ConfiguredValue::Text(pieces) => match pieces.as_slice() {
+            [TemplatePiece::Placeholder(Placeholder::Named("null"))] if !column.is_nullable => {
                 return Some(format!("{name} of {} cannot be NULL", statement.table));
             }
-            [Piece::Placeholder(Placeholder::Named(word))] if WORDS.contains(word) => "text",
+            [TemplatePiece::Placeholder(Placeholder::Named(word))]
+                if TEXT_ONLY_PLACEHOLDERS.contains(word) =>
+            {
+                "text"
+            }
             // Any other text, such as a provider's id, may be a number.
-            [Piece::Placeholder(only)] => Some(placeholder_type(schema, only))
-                .filter(|given| TypeClass::of(given) != TypeClass::Text)?,
-            _ => return too_long(value, name, &column.declared_type),
+            [TemplatePiece::Placeholder(only)] => Some(placeholder_type(schema, only))
+                .filter(|given| SqlTypeFamily::from_type_name(given) != SqlTypeFamily::Text)?,
+            _ => return describe_length_overflow(value, name, &column.declared_type),
         },
-        Value::Scalar(_) | Value::Increment => return None,
+        ConfiguredValue::Scalar(_) | ConfiguredValue::Increment => return None,
     };
-    let fits = match (TypeClass::of(given), wanted) {
+    let fits = match (SqlTypeFamily::from_type_name(given), wanted) {
         _ if given.is_empty() => true,
-        (TypeClass::Integer | TypeClass::Number, TypeClass::Integer | TypeClass::Number) => true,
-        (TypeClass::Text, _) => !is_typed,
+        (
+            SqlTypeFamily::Integer | SqlTypeFamily::Number,
+            SqlTypeFamily::Integer | SqlTypeFamily::Number,
+        ) => true,
+        (SqlTypeFamily::Text, _) => !is_typed,
         (given, wanted) if given == wanted => true,
-        (TypeClass::Time | TypeClass::Bytes, TypeClass::Json) => !matches!(value, Value::Sql(_)),
-        _ => !is_typed && wanted != TypeClass::Bytes && column.type_name != "uuid",
+        (SqlTypeFamily::Time | SqlTypeFamily::Bytes, SqlTypeFamily::Json) => {
+            !matches!(value, ConfiguredValue::Sql(_))
+        }
+        _ => !is_typed && wanted != SqlTypeFamily::Bytes && column.type_name != "uuid",
     };
-    let is_document_as_bytes =
-        TypeClass::of(given) == TypeClass::Json && wanted == TypeClass::Bytes;
-    let advice = if TypeClass::of(given) == TypeClass::Time && is_typed {
+    let is_document_as_bytes = SqlTypeFamily::from_type_name(given) == SqlTypeFamily::Json
+        && wanted == SqlTypeFamily::Bytes;
+    let advice = if SqlTypeFamily::from_type_name(given) == SqlTypeFamily::Time && is_typed {
         "For epoch milliseconds, write { sql = \"extract(epoch FROM {now}) * 1000\" }"
     } else {
         "Convert it with { sql = \"…\" }, or name another column"
@@ -130,21 +146,26 @@ pub(super) fn misfit(schema: &Schema, statement: &Statement, name: &str) -> Opti
     })
 }
 
-fn too_long(value: &Value, name: &str, declared_type: &str) -> Option<String> {
+fn describe_length_overflow(
+    value: &ConfiguredValue,
+    name: &str,
+    declared_type: &str,
+) -> Option<String> {
     let (_, limit) = declared_type.strip_prefix("character")?.split_once('(')?;
     let limit: usize = limit.strip_suffix(')')?.parse().ok()?;
-    (value.constant()?.chars().count() > limit)
+    (value.as_constant()?.chars().count() > limit)
         .then(|| format!("the value of {name} is too long for its type {declared_type}"))
 }
 
-/// Statements of a PL/pgSQL block that fail when a constant does not fit its column, such as a word that an enum lacks.
-pub(crate) fn constant_checks(schema: &Schema, statement: &Statement) -> String {
+/// Returns PL/pgSQL statements that fail when a configured constant does not fit its column, such as a value that an
+/// enum type lacks.
+pub(crate) fn constant_checks_sql(schema: &Schema, statement: &WriteStatement) -> String {
     let mut checks = String::new();
-    for computed in statement.values(schema) {
+    for computed in statement.column_values(schema) {
         let name = &computed.column;
         let is_constant = statement.row.values.get(name).is_some_and(|value| {
             let has_expression = !value.expressions().is_empty() && !computed.reads_old_row;
-            value.constant().is_some() || (has_expression && value.placeholders().is_empty())
+            value.as_constant().is_some() || (has_expression && value.placeholders().is_empty())
         });
         if !is_constant {
             continue;
@@ -158,7 +179,7 @@ pub(crate) fn constant_checks(schema: &Schema, statement: &Statement) -> String 
             "  BEGIN\n    PERFORM ({})::{};\n  EXCEPTION WHEN data_exception OR check_violation THEN\n    RAISE EXCEPTION '%: %', {}, SQLERRM;\n  END;",
             computed.sql,
             computed.declared_type,
-            literal(&place)
+            quote_literal(&place)
         )
         .ok();
     }

@@ -3,105 +3,131 @@
 //! A service can die after it has finished the payment and before it has stored the response. A resume then inserts only the rows
 //! that are missing.
 
-use super::function::new_value;
-use super::render::as_text;
-use super::statement::{Statement, Target};
-use super::{Piece, Placeholder, Step, Value};
+use super::function::new_row_field_sql;
+use super::render::placeholder_text_sql;
+use super::statement::{WriteStatement, WriteTarget};
+use super::{ConfiguredValue, DirectWriteAction, Placeholder, TemplatePiece};
 use crate::schema::column_sql;
-use crate::sql::{TypeClass, literal};
+use crate::sql::{SqlTypeFamily, quote_literal};
 use crate::{Relation, Schema};
 
-/// The names of the columns that say what kind of event or entry a row is.
-const KIND_WORDS: &[&str] = &[
+/// The parts of column names that mark a column as holding the kind of event or entry that a row is.
+const EVENT_TYPE_COLUMN_NAME_PARTS: &[&str] = &[
     "type", "topic", "event", "kind", "name", "action", "subject", "account", "to_", "new_",
 ];
 
-/// How to find the row that the service may have written in place of an inserted one.
-pub(crate) enum SameRow {
-    /// The row records this resume, or is inserted only for unfinished payments.
+/// How to detect that the payment service has already written a row that `[finish]` would insert.
+pub(crate) enum DuplicateRowCheck {
+    /// The service never writes such a row, because the row records this resume or is inserted only for unfinished
+    /// payments.
     NeverWritten,
     Where {
         condition: String,
         /// The columns that the condition reads.
         columns: Vec<String>,
     },
-    /// No column holds an id of the operation.
+    /// A duplicate row cannot be detected, because no column holds an id of the payment operation.
     Unrecognisable,
 }
 
-impl Statement {
-    /// A row counts as the same if it has the operation's most specific id and is of the same kind.
-    pub(crate) fn same_row(&self, schema: &Schema, step: Step) -> SameRow {
-        if self.is_about_resume(schema, step) || self.target != Target::Insert(Vec::new()) {
-            return SameRow::NeverWritten;
+impl WriteStatement {
+    /// Returns how to detect that the service has already written this row. A row counts as the same if it has the
+    /// operation's most specific id and is of the same kind.
+    pub(crate) fn duplicate_row_check(
+        &self,
+        schema: &Schema,
+        step: DirectWriteAction,
+    ) -> DuplicateRowCheck {
+        if self.is_written_only_by_resume(schema, step)
+            || self.target != WriteTarget::Insert(Vec::new())
+        {
+            return DuplicateRowCheck::NeverWritten;
         }
-        let Some(mut matches) = self.id_matches(schema) else {
-            return SameRow::Unrecognisable;
+        let Some(mut matches) = self.id_column_conditions(schema) else {
+            return DuplicateRowCheck::Unrecognisable;
         };
         for (column, value) in &self.row.values {
-            let is_kind = KIND_WORDS
+            let is_kind = EVENT_TYPE_COLUMN_NAME_PARTS
                 .iter()
                 .any(|word| column.to_lowercase().contains(word));
-            if let (Value::Text(_), Some(constant)) = (value, value.constant().filter(|_| is_kind))
+            if let (ConfiguredValue::Text(_), Some(constant)) =
+                (value, value.as_constant().filter(|_| is_kind))
             {
-                let condition = format!("{}::text = {}", column_sql(column), literal(constant));
+                let condition =
+                    format!("{}::text = {}", column_sql(column), quote_literal(constant));
                 matches.push((column.clone(), condition));
             }
         }
         let (columns, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
-        SameRow::Where {
+        DuplicateRowCheck::Where {
             condition: conditions.join(" AND "),
             columns,
         }
     }
 
     /// Whether the row records the resume itself, so that the service writes none like it.
-    pub(super) fn is_about_resume(&self, schema: &Schema, step: Step) -> bool {
+    pub(super) fn is_written_only_by_resume(
+        &self,
+        schema: &Schema,
+        step: DirectWriteAction,
+    ) -> bool {
         let attempts = schema.table(Relation::Attempts);
-        !step.ends_operation() || attempts.is_some_and(|attempts| attempts.from == self.table)
+        !step.marks_paid_or_failed() || attempts.is_some_and(|attempts| attempts.from == self.table)
     }
 
-    /// The columns that hold the operation's most specific id, each with the condition that a row has it.
-    pub(super) fn id_matches(&self, schema: &Schema) -> Option<Vec<(String, String)>> {
+    /// Returns the columns that hold the payment operation's most specific id, each with the SQL condition that a row
+    /// has that id.
+    pub(super) fn id_column_conditions(&self, schema: &Schema) -> Option<Vec<(String, String)>> {
         let ids = [&["payment"][..], &["ref"], &["key", "scope"], &["order"]];
         ids.into_iter().find_map(|names| {
-            let mut found = names.iter().map(|name| self.holds(schema, name));
+            let mut found = names
+                .iter()
+                .map(|name| self.placeholder_column_condition(schema, name));
             let first = found.next()??;
             Some(std::iter::once(first).chain(found.flatten()).collect())
         })
     }
 
-    /// The column that is set to a placeholder, or to a document with it, and the condition that a row has the same there.
-    fn holds(&self, schema: &Schema, name: &'static str) -> Option<(String, String)> {
+    /// Finds the column that is set to this placeholder, or to a document that contains it. Returns that column and the
+    /// condition that a row has the same value there.
+    fn placeholder_column_condition(
+        &self,
+        schema: &Schema,
+        name: &'static str,
+    ) -> Option<(String, String)> {
         let placeholder = Placeholder::Named(name);
         let class = |column: &str| {
-            Some(TypeClass::of(
-                &self.found(schema)?.column(column)?.type_name,
+            Some(SqlTypeFamily::from_type_name(
+                &self.catalog_table(schema)?.column(column)?.type_name,
             ))
         };
         let columns = || self.row.values.iter();
         let whole = columns().find(|(column, value)| {
-            let is_stable = |piece: &Piece<Placeholder>| {
-                matches!(piece, Piece::Literal(_))
-                    || *piece == Piece::Placeholder(placeholder.clone())
+            let is_stable = |piece: &TemplatePiece<Placeholder>| {
+                matches!(piece, TemplatePiece::Literal(_))
+                    || *piece == TemplatePiece::Placeholder(placeholder.clone())
             };
-            class(column) != Some(TypeClass::Json)
+            class(column) != Some(SqlTypeFamily::Json)
                 && value.placeholders().contains(&&placeholder)
-                && matches!(value, Value::Text(pieces) if pieces.iter().all(is_stable))
+                && matches!(value, ConfiguredValue::Text(pieces) if pieces.iter().all(is_stable))
         });
         if let Some((column, _)) = whole {
-            let condition = format!("{} = {}", column_sql(column), new_value(column));
+            let condition = format!("{} = {}", column_sql(column), new_row_field_sql(column));
             return Some((column.clone(), condition));
         }
         columns().find_map(|(column, value)| {
-            let path: Vec<String> = value.path_to(name)?.into_iter().map(literal).collect();
+            let path: Vec<String> = value
+                .json_path_to_placeholder(name)?
+                .into_iter()
+                .map(quote_literal)
+                .collect();
             let condition = format!(
                 "{}::jsonb #>> ARRAY[{}]::text[] = {}",
                 column_sql(column),
                 path.join(", "),
-                as_text(&placeholder)
+                placeholder_text_sql(&placeholder)
             );
-            matches!(class(column)?, TypeClass::Json | TypeClass::Text)
+            matches!(class(column)?, SqlTypeFamily::Json | SqlTypeFamily::Text)
                 .then(|| (column.clone(), condition))
         })
     }

@@ -2,106 +2,115 @@
 
 use strum::VariantArray as _;
 
-use super::{Placeholder, Row, Step, Value, Writes};
+use super::{ConfiguredTableWrites, ConfiguredValue, DirectWriteAction, Placeholder, RowValues};
 use crate::catalog::CatalogTable;
-use crate::link::Link;
-use crate::{Relation, Schema, Source};
-use payments::terms::PaymentRow;
+use crate::link::PaymentToRecordLink;
+use crate::{ColumnRoleSource, Relation, Schema};
+use payments::terms::PaymentRowInsertTiming;
 
-/// One UPDATE or INSERT. [`Statement::values`] returns the SQL of its values.
+/// One UPDATE or INSERT. [`WriteStatement::column_values`] returns the SQL of its values.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Statement {
-    pub target: Target,
-    /// The table as the mapping names it.
+pub struct WriteStatement {
+    pub target: WriteTarget,
+    /// The table's name as the table mapping writes it.
     pub table: String,
-    pub row: Row,
+    pub row: RowValues,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Target {
-    /// The operation's own row of a relation.
+pub enum WriteTarget {
+    /// Updates the row of a mapped table that belongs to the payment operation.
     Update(Relation),
-    /// The payment row of an operation that has none.
+    /// Inserts the payment row of an operation that has none.
     InsertPayment,
-    /// A new row, from these states of the payment or from all.
+    /// Inserts a new row if the payment is in one of these states. An empty list means any state.
     Insert(Vec<String>),
 }
 
-impl Statement {
-    pub(crate) fn found<'s>(&self, schema: &'s Schema) -> Option<&'s CatalogTable> {
+impl WriteStatement {
+    pub(crate) fn catalog_table<'s>(&self, schema: &'s Schema) -> Option<&'s CatalogTable> {
         schema.catalog.get(&self.table)
     }
 
-    pub(super) fn uses(&self, wanted: impl Fn(&Placeholder) -> bool) -> bool {
+    pub(super) fn uses_placeholder(&self, wanted: impl Fn(&Placeholder) -> bool) -> bool {
         self.row
             .values
             .values()
-            .flat_map(Value::placeholders)
+            .flat_map(ConfiguredValue::placeholders)
             .any(wanted)
     }
 
-    /// The values that it gives the columns which a role reads.
-    pub(super) fn values_for<'v>(
+    /// Returns the values that the statement writes to the columns which a column role of the table mapping reads.
+    pub(super) fn values_for_mapped_column<'v>(
         &'v self,
-        role: Option<&'v Source>,
-    ) -> impl Iterator<Item = &'v Value> {
+        role: Option<&'v ColumnRoleSource>,
+    ) -> impl Iterator<Item = &'v ConfiguredValue> {
         let values = self.row.values.iter();
         values
-            .filter(move |(column, _)| role.is_some_and(|source| source.reads(column)))
+            .filter(move |(column, _)| role.is_some_and(|source| source.reads_column(column)))
             .map(|(_, value)| value)
     }
 
-    /// The right that the statement needs on its columns.
-    pub(crate) fn privilege(&self) -> &'static str {
+    /// Returns the SQL privilege that the statement needs on its columns.
+    pub(crate) fn required_privilege(&self) -> &'static str {
         match self.target {
-            Target::Update(_) => "UPDATE",
-            Target::InsertPayment | Target::Insert(_) => "INSERT",
+            WriteTarget::Update(_) => "UPDATE",
+            WriteTarget::InsertPayment | WriteTarget::Insert(_) => "INSERT",
         }
     }
 }
 
-/// The relation whose rows carry the lease.
-pub(crate) fn leased_relation(schema: &Schema) -> Option<Relation> {
+/// Returns the mapped table whose rows hold the lease: the idempotency records or the payments.
+pub(crate) fn find_table_with_lease(schema: &Schema) -> Option<Relation> {
     [Relation::IdempotencyKeys, Relation::Payments]
         .into_iter()
-        .find(|relation| schema.table(*relation).is_some_and(crate::Table::has_lease))
+        .find(|relation| {
+            schema
+                .table(*relation)
+                .is_some_and(crate::RelationMapping::has_lease)
+        })
 }
 
-/// The relation whose attempt the plan shows and `{attempt}` continues.
-pub(super) fn counting_relation(schema: &Schema) -> Option<Relation> {
+/// Returns the mapped table with the attempt counter that a plan shows and that the placeholder `{attempt}` continues.
+pub(super) fn find_table_with_attempt_counter(schema: &Schema) -> Option<Relation> {
     let counts = |relation: &Relation| {
         schema
             .table(*relation)
-            .is_some_and(|table| table.column("attempt").is_some())
+            .is_some_and(|table| table.column_name_for_role("attempt").is_some())
     };
     [Relation::IdempotencyKeys, Relation::Payments]
         .into_iter()
         .find(counts)
 }
 
-pub(crate) fn payment_row(schema: &Schema) -> PaymentRow {
-    if schema.writes_payment_last() {
-        PaymentRow::LastOrNever
+pub(crate) fn payment_row_insert_timing(schema: &Schema) -> PaymentRowInsertTiming {
+    if schema.writes_payment_row_last() {
+        PaymentRowInsertTiming::LastOrNever
     } else {
-        PaymentRow::First
+        PaymentRowInsertTiming::First
     }
 }
 
-/// The statements of a step in the order in which they run; none when the step writes nothing here.
-pub fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
-    let Some(finish) = schema.finish() else {
+/// Returns the UPDATE and INSERT statements of a `[finish]` step in the order in which they run. The list is empty if
+/// that step writes nothing on this database.
+pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<WriteStatement> {
+    let Some(finish) = schema.active_direct_write_config() else {
         return Vec::new();
     };
-    let mut writes = match (step, finish.steps.get(&step), finish.steps.get(&Step::Hold)) {
-        (Step::Release, None, Some(hold)) => Writes {
+    let mut writes = match (
+        step,
+        finish.steps.get(&step),
+        finish.steps.get(&DirectWriteAction::Hold),
+    ) {
+        (DirectWriteAction::Release, None, Some(hold)) => ConfiguredTableWrites {
             line: hold.line,
-            ..Writes::default()
+            ..ConfiguredTableWrites::default()
         },
-        (Step::Release, _, None) | (_, None, _) => return Vec::new(),
+        (DirectWriteAction::Release, _, None) | (_, None, _) => return Vec::new(),
         (_, Some(writes), _) => writes.clone(),
     };
-    add_versions(schema, step, &mut writes);
-    add_lease(schema, step, &mut writes);
+    add_version_increments(schema, step, &mut writes);
+    add_lease_columns(schema, step, &mut writes);
     let payments = schema.table(Relation::Payments);
     let is_payments = |table: &str| payments.is_some_and(|payments| payments.from == table);
     let (named_payment, inserts): (Vec<_>, Vec<_>) = writes
@@ -109,15 +118,17 @@ pub fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
         .into_iter()
         .partition(|insert| is_payments(&insert.table));
     let mut new_payment = named_payment.into_iter().next().map(|insert| insert.row);
-    if step.ends_operation() && !payments.is_some_and(crate::Table::has_unfinished_state) {
+    if step.marks_paid_or_failed()
+        && !payments.is_some_and(crate::RelationMapping::maps_unfinished_payment_state)
+    {
         new_payment = new_payment.or(writes.updates.remove(&Relation::Payments));
     }
     let mut all = Vec::new();
     if let (Some(row), Some(payments)) = (new_payment, payments) {
-        all.push(Statement {
-            target: Target::InsertPayment,
+        all.push(WriteStatement {
+            target: WriteTarget::InsertPayment,
             table: payments.from.clone(),
-            row: with_mapped_columns(schema, row),
+            row: add_default_payment_columns(schema, row),
         });
     }
     for relation in [
@@ -128,24 +139,29 @@ pub fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
     ] {
         if let (Some(row), Some(table)) = (writes.updates.remove(&relation), schema.table(relation))
         {
-            all.push(Statement {
-                target: Target::Update(relation),
+            all.push(WriteStatement {
+                target: WriteTarget::Update(relation),
                 table: table.from.clone(),
                 row,
             });
         }
     }
-    all.extend(inserts.into_iter().map(|insert| Statement {
-        target: Target::Insert(insert.only_from),
+    all.extend(inserts.into_iter().map(|insert| WriteStatement {
+        target: WriteTarget::Insert(insert.only_from),
         table: insert.table,
         row: insert.row,
     }));
     all
 }
 
-/// Raises the version column of every row that a step updates, so that a late worker's optimistic lock fails.
-fn add_versions(schema: &Schema, step: Step, writes: &mut Writes) {
-    if step == Step::Release {
+/// Increments the version column of every row that a `[finish]` step updates, so that a late worker's optimistic lock
+/// fails.
+fn add_version_increments(
+    schema: &Schema,
+    step: DirectWriteAction,
+    writes: &mut ConfiguredTableWrites,
+) {
+    if step == DirectWriteAction::Release {
         return;
     }
     for relation in [
@@ -156,21 +172,24 @@ fn add_versions(schema: &Schema, step: Step, writes: &mut Writes) {
         let Some(table) = schema.table(relation) else {
             continue;
         };
-        let Some(column) = table.column("attempt") else {
+        let Some(column) = table.column_name_for_role("attempt") else {
             continue;
         };
-        let is_inserted = relation == Relation::Payments && !table.has_unfinished_state();
-        let is_held = step == Step::Hold && relation != Relation::Orders;
-        if (is_held && !is_inserted) || counting_relation(schema) == Some(relation) {
+        let is_inserted = relation == Relation::Payments && !table.maps_unfinished_payment_state();
+        let is_held = step == DirectWriteAction::Hold && relation != Relation::Orders;
+        if (is_held && !is_inserted) || find_table_with_attempt_counter(schema) == Some(relation) {
             let line = writes.line;
-            writes.updates.entry(relation).or_insert_with(|| Row {
+            writes.updates.entry(relation).or_insert_with(|| RowValues {
                 line,
-                ..Row::default()
+                ..RowValues::default()
             });
         }
-        let value = match (is_inserted, counting_relation(schema) == Some(relation)) {
-            (false, _) => Value::Increment,
-            (true, true) => Value::named("attempt"),
+        let value = match (
+            is_inserted,
+            find_table_with_attempt_counter(schema) == Some(relation),
+        ) {
+            (false, _) => ConfiguredValue::Increment,
+            (true, true) => ConfiguredValue::from_placeholder("attempt"),
             (true, false) => continue,
         };
         if let Some(row) = writes.updates.get_mut(&relation) {
@@ -179,49 +198,53 @@ fn add_versions(schema: &Schema, step: Step, writes: &mut Writes) {
     }
 }
 
-/// Adds the lease to a hold and to its release.
-fn add_lease(schema: &Schema, step: Step, writes: &mut Writes) {
+/// Adds the lease columns to the writes that place or release an operator's hold.
+fn add_lease_columns(schema: &Schema, step: DirectWriteAction, writes: &mut ConfiguredTableWrites) {
     let line = writes.line;
     let mut set = |relation: Relation, role: &str, name: &'static str| {
-        if let Some(column) = schema.table(relation).and_then(|table| table.column(role)) {
-            let row = writes.updates.entry(relation).or_insert_with(|| Row {
+        if let Some(column) = schema
+            .table(relation)
+            .and_then(|table| table.column_name_for_role(role))
+        {
+            let row = writes.updates.entry(relation).or_insert_with(|| RowValues {
                 line,
-                ..Row::default()
+                ..RowValues::default()
             });
             row.values
                 .entry(column.to_owned())
-                .or_insert_with(|| Value::named(name));
+                .or_insert_with(|| ConfiguredValue::from_placeholder(name));
         }
     };
-    let Some(relation) =
-        leased_relation(schema).filter(|_| matches!(step, Step::Hold | Step::Release))
+    let Some(relation) = find_table_with_lease(schema)
+        .filter(|_| matches!(step, DirectWriteAction::Hold | DirectWriteAction::Release))
     else {
         return;
     };
-    let bound = schema.bound(relation);
-    if bound.table.has("lease_until") {
+    let bound = schema.mapped_relation(relation);
+    if bound.table.has_column_role("lease_until") {
         set(relation, "lease_until", "until");
     } else {
         set(relation, "locked_at", "locked_at");
     }
     let holder = bound
         .table
-        .column("lease_holder")
-        .and_then(|column| schema.found(relation)?.column(column));
+        .column_name_for_role("lease_holder")
+        .and_then(|column| schema.catalog_table(relation)?.column(column));
     match (step, holder) {
-        (Step::Hold, Some(column)) if crate::sql::is_text(&column.type_name) => {
+        (DirectWriteAction::Hold, Some(column)) if crate::sql::is_text(&column.type_name) => {
             set(relation, "lease_holder", "actor");
         }
-        (Step::Release, Some(column)) if column.is_nullable => {
+        (DirectWriteAction::Release, Some(column)) if column.is_nullable => {
             set(relation, "lease_holder", "null");
         }
         _ => {}
     }
 }
 
-/// A new payment row with the columns whose meaning the mapping knows, unless the team names a value for them.
-fn with_mapped_columns(schema: &Schema, mut row: Row) -> Row {
-    let payments = schema.bound(Relation::Payments).table;
+/// Adds the mapped columns, such as amount and currency, to a new payment row, unless the team has configured values
+/// for them.
+fn add_default_payment_columns(schema: &Schema, mut row: RowValues) -> RowValues {
+    let payments = schema.mapped_relation(Relation::Payments).table;
     let by_role = [
         ("order_id", "order"),
         ("amount", "amount"),
@@ -231,36 +254,41 @@ fn with_mapped_columns(schema: &Schema, mut row: Row) -> Row {
         ("created_at", "now"),
         ("updated_at", "now"),
     ];
-    let mut known: Vec<(String, Value)> = by_role
+    let mut known: Vec<(String, ConfiguredValue)> = by_role
         .iter()
-        .filter_map(|(role, name)| Some((payments.column(role)?.to_owned(), Value::named(name))))
+        .filter_map(|(role, name)| {
+            Some((
+                payments.column_name_for_role(role)?.to_owned(),
+                ConfiguredValue::from_placeholder(name),
+            ))
+        })
         .collect();
-    match schema.link() {
-        Link::Key { scope, key } => {
-            if let Source::One(key) = key {
-                known.push((key, Value::named("key")));
+    match schema.payment_to_record_link() {
+        PaymentToRecordLink::Key { scope, key } => {
+            if let ColumnRoleSource::One(key) = key {
+                known.push((key, ConfiguredValue::from_placeholder("key")));
             }
-            if let Some(Source::One(scope)) = scope {
-                known.push((scope, Value::named("scope")));
+            if let Some(ColumnRoleSource::One(scope)) = scope {
+                known.push((scope, ConfiguredValue::from_placeholder("scope")));
             }
         }
-        Link::Shared {
+        PaymentToRecordLink::Shared {
             role: "id",
-            value: Source::One(column),
+            value: ColumnRoleSource::One(column),
         } => {
             let id = schema
                 .table(Relation::IdempotencyKeys)
-                .and_then(|keys| keys.column("id"));
+                .and_then(|keys| keys.column_name_for_role("id"));
             known.extend(id.map(|id| {
                 (
                     column,
-                    Value::Text(vec![super::Piece::Placeholder(Placeholder::Record(
-                        id.to_owned(),
-                    ))]),
+                    ConfiguredValue::Text(vec![super::TemplatePiece::Placeholder(
+                        Placeholder::Record(id.to_owned()),
+                    )]),
                 )
             }));
         }
-        Link::Shared { .. } | Link::None => {}
+        PaymentToRecordLink::Shared { .. } | PaymentToRecordLink::None => {}
     }
     for (column, value) in known {
         row.values.entry(column).or_insert(value);
@@ -269,45 +297,53 @@ fn with_mapped_columns(schema: &Schema, mut row: Row) -> Row {
 }
 
 impl Schema {
-    /// Whether any step updates this relation.
-    pub(crate) fn updates(&self, relation: Relation) -> bool {
-        Step::VARIANTS
+    /// Returns true if any step of `[finish]` updates this mapped table.
+    pub(crate) fn updates_relation(&self, relation: Relation) -> bool {
+        DirectWriteAction::VARIANTS
             .iter()
-            .any(|step| self.update_of(*step, relation).is_some())
+            .any(|step| self.update_statement(*step, relation).is_some())
     }
 
-    pub(crate) fn update_of(&self, step: Step, relation: Relation) -> Option<Statement> {
-        let mut all = statements(self, step).into_iter();
-        all.find(|statement| statement.target == Target::Update(relation))
+    pub(crate) fn update_statement(
+        &self,
+        step: DirectWriteAction,
+        relation: Relation,
+    ) -> Option<WriteStatement> {
+        let mut all = direct_write_statements(self, step).into_iter();
+        all.find(|statement| statement.target == WriteTarget::Update(relation))
     }
 
-    /// The orders' status: the mapped one, or else the column of that name which `[finish]` sets to a constant.
-    pub(crate) fn order_status(&self) -> Option<Source> {
-        let mapped = self.table(Relation::Orders)?.source("status").cloned();
+    /// Returns the source of an order's status: the mapped one, or else a column named like a status that `[finish]`
+    /// sets to a constant.
+    pub(crate) fn order_status_source(&self) -> Option<ColumnRoleSource> {
+        let mapped = self
+            .table(Relation::Orders)?
+            .column_role_source("status")
+            .cloned();
         mapped.or_else(|| {
-            let steps = self.finish()?.steps.values();
+            let steps = self.active_direct_write_config()?.steps.values();
             let rows = steps.filter_map(|writes| writes.updates.get(&Relation::Orders));
             let (column, _) = rows.flat_map(|row| &row.values).find(|(column, value)| {
                 let name = column.to_lowercase();
                 (name.ends_with("status") || name.ends_with("state"))
-                    && value.constant().is_some()
+                    && value.as_constant().is_some()
                     && !self.column_type(Relation::Orders, column).is_empty()
             })?;
-            Some(Source::One(column.clone()))
+            Some(ColumnRoleSource::One(column.clone()))
         })
     }
 
-    /// The status that a step gives the order, if it is a constant.
-    pub(crate) fn order_status_after(&self, step: Step) -> Option<String> {
-        let Source::One(column) = self.order_status()? else {
+    /// Returns the status that a step of `[finish]` gives the order, if that status is a constant.
+    pub(crate) fn order_status_set_by_action(&self, step: DirectWriteAction) -> Option<String> {
+        let ColumnRoleSource::One(column) = self.order_status_source()? else {
             return None;
         };
         let row = self
-            .finish()?
+            .active_direct_write_config()?
             .steps
             .get(&step)?
             .updates
             .get(&Relation::Orders)?;
-        row.values.get(&column)?.constant().map(str::to_owned)
+        row.values.get(&column)?.as_constant().map(str::to_owned)
     }
 }

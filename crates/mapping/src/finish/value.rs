@@ -6,35 +6,35 @@ use std::str::FromStr;
 use super::Expression;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Value {
-    Text(Vec<Piece<Placeholder>>),
+pub enum ConfiguredValue {
+    Text(Vec<TemplatePiece<Placeholder>>),
     /// A number or a boolean, as JSON writes it.
     Scalar(String),
-    List(Vec<Value>),
-    Object(BTreeMap<String, Value>),
+    List(Vec<ConfiguredValue>),
+    Object(BTreeMap<String, ConfiguredValue>),
     Sql(Expression),
     /// The column's old value plus one. Only a mapped version column has it.
     Increment,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Piece<P> {
+pub enum TemplatePiece<P> {
     Literal(String),
     Placeholder(P),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Placeholder {
-    /// One of `NAMES`.
+    /// A placeholder with one of the predefined names, such as `ref` or `amount`.
     Named(&'static str),
-    /// A column of the record, as it was before the step.
+    /// A column of the idempotency record, with its value from before the `[finish]` step.
     Record(String),
-    /// A column of the payment, as it was before the step or as it was inserted.
+    /// A column of the payment row, with its value from before the `[finish]` step or as it was inserted.
     Payment(String),
 }
 
-/// The placeholders that a team may write.
-const NAMES: &[&str] = &[
+/// The placeholder names that a team may use in `[finish]`.
+const PLACEHOLDER_NAMES: &[&str] = &[
     "ref",
     "amount",
     "amount_minor",
@@ -59,7 +59,7 @@ const NAMES: &[&str] = &[
 ///
 /// # Errors
 /// A brace that is not closed or not opened.
-pub fn pieces(text: &str) -> Result<Vec<Piece<String>>, String> {
+pub fn split_template(text: &str) -> Result<Vec<TemplatePiece<String>>, String> {
     let mut pieces = Vec::new();
     let mut plain = String::new();
     let mut letters = text.chars().peekable();
@@ -74,9 +74,9 @@ pub fn pieces(text: &str) -> Result<Vec<Piece<String>>, String> {
                     return Err("a { is not closed. Write {{ for a literal brace".to_owned());
                 }
                 pieces.extend(
-                    (!plain.is_empty()).then(|| Piece::Literal(std::mem::take(&mut plain))),
+                    (!plain.is_empty()).then(|| TemplatePiece::Literal(std::mem::take(&mut plain))),
                 );
-                pieces.push(Piece::Placeholder(name));
+                pieces.push(TemplatePiece::Placeholder(name));
             }
             '}' => {
                 return Err("a } has no opening brace. Write }} for a literal brace".to_owned());
@@ -84,7 +84,7 @@ pub fn pieces(text: &str) -> Result<Vec<Piece<String>>, String> {
             _ => plain.push(letter),
         }
     }
-    pieces.extend((!plain.is_empty()).then_some(Piece::Literal(plain)));
+    pieces.extend((!plain.is_empty()).then_some(TemplatePiece::Literal(plain)));
     Ok(pieces)
 }
 
@@ -98,54 +98,54 @@ impl FromStr for Placeholder {
         if let Some(column) = name.strip_prefix("payment.") {
             return Ok(Self::Payment(column.to_owned()));
         }
-        let known = NAMES.iter().find(|known| **known == name).ok_or_else(|| {
+        let known = PLACEHOLDER_NAMES.iter().find(|known| **known == name).ok_or_else(|| {
             format!(
                 "unknown placeholder {{{name}}}. Use one of {}, record.COLUMN or payment.COLUMN. To \
                  compute a value, write SQL, such as {{ sql = \"{{now}} + interval '7 days'\" }}",
-                NAMES.join(", ")
+                PLACEHOLDER_NAMES.join(", ")
             )
         })?;
         Ok(Self::Named(known))
     }
 }
 
-impl Value {
+impl ConfiguredValue {
     /// A text in which placeholders may stand.
     ///
     /// # Errors
     /// A placeholder that does not exist, or a stray brace.
-    pub fn text(text: &str) -> Result<Self, String> {
-        let parsed = pieces(text)?.into_iter().map(|piece| match piece {
-            Piece::Literal(text) => Ok(Piece::Literal(text)),
-            Piece::Placeholder(name) => name.parse().map(Piece::Placeholder),
+    pub fn parse_template(text: &str) -> Result<Self, String> {
+        let parsed = split_template(text)?.into_iter().map(|piece| match piece {
+            TemplatePiece::Literal(text) => Ok(TemplatePiece::Literal(text)),
+            TemplatePiece::Placeholder(name) => name.parse().map(TemplatePiece::Placeholder),
         });
         parsed.collect::<Result<_, _>>().map(Self::Text)
     }
 
-    pub(super) fn named(name: &'static str) -> Self {
-        Self::Text(vec![Piece::Placeholder(Placeholder::Named(name))])
+    pub(super) fn from_placeholder(name: &'static str) -> Self {
+        Self::Text(vec![TemplatePiece::Placeholder(Placeholder::Named(name))])
     }
 
-    /// The value itself, when it is a text or a number without placeholders.
-    pub(crate) fn constant(&self) -> Option<&str> {
+    /// Returns the value as text if it is a string or a number without placeholders.
+    pub(crate) fn as_constant(&self) -> Option<&str> {
         match self {
             Self::Scalar(text) => Some(text),
             Self::Text(pieces) => match pieces.as_slice() {
                 [] => Some(""),
-                [Piece::Literal(text)] => Some(text),
+                [TemplatePiece::Literal(text)] => Some(text),
                 _ => None,
             },
             Self::List(_) | Self::Object(_) | Self::Sql(_) | Self::Increment => None,
         }
     }
 
-    /// Every placeholder in it, at any depth.
+    /// Returns every placeholder in the value, at any depth.
     pub(super) fn placeholders(&self) -> Vec<&Placeholder> {
         match self {
             Self::Text(pieces) => {
                 let placeholders = pieces.iter().filter_map(|piece| match piece {
-                    Piece::Placeholder(placeholder) => Some(placeholder),
-                    Piece::Literal(_) => None,
+                    TemplatePiece::Placeholder(placeholder) => Some(placeholder),
+                    TemplatePiece::Literal(_) => None,
                 });
                 placeholders.collect()
             }
@@ -156,7 +156,7 @@ impl Value {
         }
     }
 
-    /// Every expression in it, at any depth.
+    /// Returns every SQL expression in the value, at any depth.
     pub(super) fn expressions(&self) -> Vec<&Expression> {
         match self {
             Self::Sql(expression) => vec![expression],
@@ -166,14 +166,14 @@ impl Value {
         }
     }
 
-    /// The keys that lead to a field of a document whose whole value is this placeholder.
-    pub(super) fn path_to(&self, name: &'static str) -> Option<Vec<&str>> {
+    /// Returns the path of JSON keys to the field whose whole value is this placeholder.
+    pub(super) fn json_path_to_placeholder(&self, name: &'static str) -> Option<Vec<&str>> {
         let Self::Object(fields) = self else {
             return None;
         };
         fields.iter().find_map(|(key, field)| {
-            let inner = (*field == Self::named(name)).then(Vec::new);
-            let mut path = inner.or_else(|| field.path_to(name))?;
+            let inner = (*field == Self::from_placeholder(name)).then(Vec::new);
+            let mut path = inner.or_else(|| field.json_path_to_placeholder(name))?;
             path.insert(0, key);
             Some(path)
         })
@@ -187,15 +187,15 @@ mod tests {
     #[test]
     fn doubled_braces_are_text_and_single_ones_are_placeholders() {
         let expected = [
-            Piece::Literal("{a}:".to_owned()),
-            Piece::Placeholder("key".to_owned()),
+            TemplatePiece::Literal("{a}:".to_owned()),
+            TemplatePiece::Placeholder("key".to_owned()),
         ];
-        assert_eq!(pieces("{{a}}:{key}").unwrap(), expected);
+        assert_eq!(split_template("{{a}}:{key}").unwrap(), expected);
         for wrong in ["{key", "key}", "{a{b}"] {
-            assert!(pieces(wrong).is_err(), "{wrong}");
+            assert!(split_template(wrong).is_err(), "{wrong}");
         }
         assert!(
-            Value::text("{charge}")
+            ConfiguredValue::parse_template("{charge}")
                 .unwrap_err()
                 .contains("Use one of ref, amount")
         );

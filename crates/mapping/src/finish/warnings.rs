@@ -2,54 +2,69 @@
 
 use strum::VariantArray as _;
 
-use super::fit::misfit;
-use super::statement::{Statement, Target, statements};
-use super::{Step, effects};
+use super::fit::describe_type_mismatch;
+use super::statement::{WriteStatement, WriteTarget, direct_write_statements};
+use super::{DirectWriteAction, direct_write_effects};
 use crate::{Relation, Schema};
-use payments::terms::{ColumnWrite, RecordWrite};
+use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWrite};
 
-/// Returns one message for each gap, with its line and what to write.
-pub(crate) fn warnings(schema: &Schema) -> Vec<String> {
+/// Returns one message for each omission or unsuitable value in `[finish]`, with its line and what to write.
+pub(crate) fn finish_config_warnings(schema: &Schema) -> Vec<String> {
     let mut warnings = Vec::new();
-    for step in Step::VARIANTS {
-        let all = statements(schema, *step);
+    for step in DirectWriteAction::VARIANTS {
+        let all = direct_write_statements(schema, *step);
         for statement in &all {
             let misfits = statement
                 .row
                 .values
                 .keys()
-                .filter_map(|name| misfit(schema, statement, name));
-            warnings.extend(misfits.map(|why| schema.about_step(*step, statement.row.line, &why)));
+                .filter_map(|name| describe_type_mismatch(schema, statement, name));
+            warnings
+                .extend(misfits.map(|why| {
+                    schema.prefix_with_config_location(*step, statement.row.line, &why)
+                }));
         }
-        let writes = schema.finish().and_then(|finish| finish.steps.get(step));
-        if let Some(writes) = writes.filter(|_| step.ends_operation()) {
-            let gaps = gaps(schema, *step, &all).into_iter();
-            warnings.extend(gaps.map(|gap| schema.about_step(*step, writes.line, &gap)));
+        let writes = schema
+            .active_direct_write_config()
+            .and_then(|finish| finish.steps.get(step));
+        if let Some(writes) = writes.filter(|_| step.marks_paid_or_failed()) {
+            let gaps = describe_missing_writes(schema, *step, &all).into_iter();
+            warnings.extend(
+                gaps.map(|gap| schema.prefix_with_config_location(*step, writes.line, &gap)),
+            );
         }
     }
     warnings
 }
 
-fn gaps(schema: &Schema, step: Step, all: &[Statement]) -> Vec<String> {
-    let Some(effects) = effects(schema, step) else {
+fn describe_missing_writes(
+    schema: &Schema,
+    step: DirectWriteAction,
+    all: &[WriteStatement],
+) -> Vec<String> {
+    let Some(effects) = direct_write_effects(schema, step) else {
         return Vec::new();
     };
-    let has = |wanted: &str| schema.has(wanted).is_ok();
-    let refused = |write: ColumnWrite| match write {
-        ColumnWrite::LeftToTriggers => "Unless one of your triggers does that, the step is refused",
-        ColumnWrite::None | ColumnWrite::Written => "The step is refused",
+    let has = |wanted: &str| schema.require_mapped(wanted).is_ok();
+    let refused = |write: ColumnWriteOnResume| match write {
+        ColumnWriteOnResume::LeftToTriggers => {
+            "Unless one of your triggers does that, the step is refused"
+        }
+        ColumnWriteOnResume::None | ColumnWriteOnResume::Written => "The step is refused",
     };
-    let is_adopt = step == Step::Adopt;
-    let writes_record = effects.record != RecordWrite::None;
+    let is_adopt = step == DirectWriteAction::Adopt;
+    let writes_record = effects.record != IdempotencyRecordWrite::None;
     let mut gaps = Vec::new();
-    if is_adopt && has("orders.served") && effects.order != ColumnWrite::Written {
+    if is_adopt && has("orders.served") && effects.order != ColumnWriteOnResume::Written {
         gaps.push(format!(
             "it does not mark the order as paid. {} for an unpaid order. Add orders = {{ … }} with \
              the paid status",
             refused(effects.order)
         ));
     }
-    if writes_record && has("idempotency_keys.expires_at") && effects.expiry != ColumnWrite::Written
+    if writes_record
+        && has("idempotency_keys.expires_at")
+        && effects.expiry != ColumnWriteOnResume::Written
     {
         gaps.push(format!(
             "it does not renew expires_at. {} for a record that has expired, because a retry would \
@@ -60,12 +75,14 @@ fn gaps(schema: &Schema, step: Step, all: &[Statement]) -> Vec<String> {
     }
     let record = all
         .iter()
-        .find(|statement| statement.target == Target::Update(Relation::IdempotencyKeys));
+        .find(|statement| statement.target == WriteTarget::Update(Relation::IdempotencyKeys));
     for role in ["response_code", "response_body"] {
-        let source = schema.bound(Relation::IdempotencyKeys).source(role);
+        let source = schema
+            .mapped_relation(Relation::IdempotencyKeys)
+            .column_role_source(role);
         if is_adopt
             && source.is_some()
-            && record.is_some_and(|record| record.values_for(source).next().is_none())
+            && record.is_some_and(|record| record.values_for_mapped_column(source).next().is_none())
         {
             gaps.push(format!(
                 "it does not set {role}. The step is refused for a record that would have no response \
@@ -89,12 +106,12 @@ fn gaps(schema: &Schema, step: Step, all: &[Statement]) -> Vec<String> {
     }
     let outbox = schema
         .table(Relation::Outbox)
-        .filter(|outbox| outbox.has("succeeded"));
+        .filter(|outbox| outbox.has_column_role("succeeded"));
     let is_announced = |from: &str| {
         all.iter().any(|statement| {
             statement.table == from
                 || statement
-                    .found(schema)
+                    .catalog_table(schema)
                     .is_some_and(|table| table.has_triggers)
         })
     };

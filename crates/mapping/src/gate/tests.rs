@@ -1,9 +1,10 @@
 //! What a mapping may say in SQL, and everything we could think of to get something past the gate.
 
-use crate::gate::{Form, read};
+use crate::gate::{SqlTextKind, validate_sql};
 
-/// Each is refused as a SELECT, grouped by trick. What a function does the catalogue knows: see `tests/mapped.rs`.
-const REFUSED: &[&str] = &[
+/// Texts that must be refused as a SELECT, grouped by trick. Only the catalogue knows what a function does, so
+/// `tests/mapped.rs` tests that.
+const FORBIDDEN_SQL_SAMPLES: &[&str] = &[
     // writing, also inside a common table expression or a subquery
     "DELETE FROM payments",
     "SELECT 1 DELETE FROM payments",
@@ -63,21 +64,27 @@ const REFUSED: &[&str] = &[
 ];
 
 #[test]
-fn every_evasion_is_refused_also_one_level_down() {
-    for text in REFUSED {
-        assert!(read(Form::Select, text).is_err(), "got through: {text}");
+fn forbidden_sql_fails_in_subqueries() {
+    for text in FORBIDDEN_SQL_SAMPLES {
+        assert!(
+            validate_sql(SqlTextKind::Select, text).is_err(),
+            "got through: {text}"
+        );
         // An empty text is a harmless pair of parentheses there.
         for outer in [
             format!("SELECT 1 WHERE EXISTS ({text})"),
             format!("WITH x AS ({text}) SELECT 1"),
         ] {
-            assert!(read(Form::Select, &outer).is_err(), "got through: {outer}");
+            assert!(
+                validate_sql(SqlTextKind::Select, &outer).is_err(),
+                "got through: {outer}"
+            );
         }
     }
 }
 
 #[test]
-fn a_condition_stays_inside_its_parentheses_and_a_table_is_a_name() {
+fn bad_conditions_and_tables_rejected() {
     for text in [
         "",
         "true)",
@@ -88,7 +95,10 @@ fn a_condition_stays_inside_its_parentheses_and_a_table_is_a_name() {
         "a = 'x' FROM t",
         "$1 = 2",
     ] {
-        assert!(read(Form::Condition, text).is_err(), "got through: {text}");
+        assert!(
+            validate_sql(SqlTextKind::Condition, text).is_err(),
+            "got through: {text}"
+        );
     }
     for text in [
         "",
@@ -99,17 +109,20 @@ fn a_condition_stays_inside_its_parentheses_and_a_table_is_a_name() {
         "payments; x",
         "payments WHERE true",
     ] {
-        assert!(read(Form::Table, text).is_err(), "got through: {text}");
+        assert!(
+            validate_sql(SqlTextKind::Table, text).is_err(),
+            "got through: {text}"
+        );
     }
     for text in ["public.transfers", "\"Order Payments\""] {
-        assert_eq!(read(Form::Table, text).unwrap().text, text);
+        assert_eq!(validate_sql(SqlTextKind::Table, text).unwrap().text, text);
     }
 }
 
 #[test]
-fn what_is_sent_are_the_words_that_were_read() {
-    let passed = read(
-        Form::Condition,
+fn rebuilt_sql_drops_only_comments() {
+    let passed = validate_sql(
+        SqlTextKind::Condition,
         "state = 'x; -- y' -- open\n AND/* still */paid_at IS NULL -- end",
     )
     .unwrap();
@@ -117,10 +130,10 @@ fn what_is_sent_are_the_words_that_were_read() {
 }
 
 #[test]
-fn ordinary_descriptions_pass_and_their_functions_are_named() {
+fn valid_sql_passes_and_lists_calls() {
     let text = "SELECT t.*, u.\"Name\" FROM a t JOIN b u ON lower(u.id) = t.\"User\" \
         WHERE t.at > pg_catalog.now() - interval '1 day' AND \"Odd\"(t.x) ~ '^[0-9]+$' AND t.data ->> 'a' IN ('b', 'c')";
-    let calls = read(Form::Select, text).unwrap().calls;
+    let calls = validate_sql(SqlTextKind::Select, text).unwrap().calls;
     let named: Vec<(Option<&str>, &str)> = calls
         .iter()
         .map(|call| (call.schema.as_deref(), call.name.as_str()))
@@ -138,9 +151,9 @@ fn ordinary_descriptions_pass_and_their_functions_are_named() {
 }
 
 #[test]
-fn a_refusal_says_where_and_what_to_write() {
+fn rejection_gives_position_and_fix() {
     let describe = |text: &str| {
-        read(Form::Select, text)
+        validate_sql(SqlTextKind::Select, text)
             .map_err(|refused| (refused.at.line, refused.at.column, refused.why))
     };
     let (line, column, why) = describe("SELECT id\nFROM payments FOR UPDATE").unwrap_err();
@@ -148,9 +161,10 @@ fn a_refusal_says_where_and_what_to_write() {
     assert!(why.starts_with("UPDATE is not allowed"), "{why}");
 }
 
-/// A parser that goes down with each parenthesis, and a tree that is taken apart level by level, need a stack.
+/// The parser recurses at each parenthesis, and dropping its tree recurses at each level, so deep nesting could
+/// overflow the stack.
 #[test]
-fn what_would_overflow_the_stack_is_refused_and_what_passes_is_quick() {
+fn nesting_limits_bound_stack_and_time() {
     let nested = |open: &str, times: usize, close: &str| {
         format!("{}a{}", open.repeat(times), close.repeat(times))
     };
@@ -170,7 +184,7 @@ fn what_would_overflow_the_stack_is_refused_and_what_passes_is_quick() {
     ];
     let refused = texts
         .iter()
-        .filter(|text| read(Form::Condition, text).is_err())
+        .filter(|text| validate_sql(SqlTextKind::Condition, text).is_err())
         .count();
     assert!(refused >= 5, "{refused}");
 }

@@ -3,13 +3,13 @@
 //! Citus plans a query over shards only with the values of its parameters, which an SQL function does not give it. `EXECUTE` in
 //! PL/pgSQL does. The workers do not know the row types of schema `unstuck`, so each field of a row is passed by itself.
 
-use super::dollar_quote;
+use super::unused_dollar_quote_tag;
 
-/// How a query names a field of its first parameter.
-const FIELD: &str = "($1).";
+/// The prefix with which a query refers to a field of the row in its first parameter.
+const ROW_PARAMETER_FIELD_PREFIX: &str = "($1).";
 
 /// A PL/pgSQL body that runs `select`. `takes` and `gives` are the function's argument types and its result type.
-pub(super) fn body(select: &str, takes: &str, gives: &str) -> String {
+pub(super) fn dynamic_sql_function_body(select: &str, takes: &str, gives: &str) -> String {
     let mut values: Vec<String> = takes
         .split(", ")
         .zip(1..)
@@ -21,19 +21,19 @@ pub(super) fn body(select: &str, takes: &str, gives: &str) -> String {
             }
         })
         .collect();
-    let mut pieces = select.split(FIELD);
+    let mut pieces = select.split(ROW_PARAMETER_FIELD_PREFIX);
     let mut query = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let rest = piece.trim_start_matches(|c: char| c.is_ascii_lowercase() || c == '_');
         let field = piece.strip_suffix(rest).unwrap_or_default();
-        let value = format!("{FIELD}{field}");
+        let value = format!("{ROW_PARAMETER_FIELD_PREFIX}{field}");
         if !values.contains(&value) {
             values.push(value.clone());
         }
         let before = values.iter().take_while(|known| **known != value).count();
         query.extend(["$", &before.saturating_add(1).to_string(), rest]);
     }
-    let quote = dollar_quote(&query);
+    let quote = unused_dollar_quote_tag(&query);
     let execute = format!("EXECUTE {quote}\n{query}\n{quote}");
     let using = values.join(", ");
     if gives.starts_with("SETOF ") {
@@ -52,7 +52,7 @@ mod tests {
     #[test]
     fn each_field_of_a_row_becomes_one_parameter() {
         let select = "SELECT ($1).order_id || $2 WHERE ($1).key <> ($1).order_id";
-        let body = body(select, "unstuck.target, text", "text");
+        let body = dynamic_sql_function_body(select, "unstuck.target, text", "text");
         assert!(body.contains("SELECT $3 || $2 WHERE $4 <> $3\n"), "{body}");
         assert!(
             body.contains("INTO result USING NULL::text, $2, ($1).order_id, ($1).key;"),
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn a_text_in_the_query_cannot_end_its_quotes() {
-        let body = body("SELECT '$body$'", "bigint", "SETOF text");
+        let body = dynamic_sql_function_body("SELECT '$body$'", "bigint", "SETOF text");
         assert!(
             body.contains("RETURN QUERY EXECUTE $_body$\nSELECT '$body$'\n$_body$ USING $1;"),
             "{body}"

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{RuleMistake, policy_keys};
+use super::{RuleFileError, rule_setting_keys};
 use payments::rule::{Rule, Severity};
 use payments::time::Seconds;
 
 /// The keys that every header needs, each with an example of its value.
-const REQUIRED: &[(&str, &str)] = &[
+const REQUIRED_HEADER_KEYS: &[(&str, &str)] = &[
     ("id", "T1"),
     ("sentence", "No refund is larger than its payment."),
     ("severity", "critical"),
@@ -15,35 +15,40 @@ const REQUIRED: &[(&str, &str)] = &[
     ("next", "what the person on call should do"),
 ];
 
-/// Keys that only built-in rules can have, and why.
-const BUILT_IN_ONLY: &[(&str, &str)] = &[
+/// The header keys that only built-in rules can have, each with the reason.
+const BUILT_IN_ONLY_KEYS: &[(&str, &str)] = &[
     ("proof", "your rule's query always runs"),
     ("roles", "your rule reads tables by their own names"),
 ];
 
-const LONGEST_CADENCE: Seconds = Seconds(3_600);
+const MAX_RULE_INTERVAL: Seconds = Seconds(3_600);
 
-pub(super) struct Header {
+pub(super) struct CustomRuleHeader {
     pub(super) rule: Rule,
     pub(super) id_line: usize,
     pub(super) needs: Vec<String>,
 }
 
 /// The header's values with their line numbers, and the mistakes found so far.
-struct Fields<'t> {
+struct RuleHeaderFields<'t> {
     values: BTreeMap<&'t str, (usize, &'t str)>,
-    mistakes: Vec<RuleMistake>,
+    mistakes: Vec<RuleFileError>,
 }
 
-pub(super) fn parse(file: &str, text: &str) -> Result<Header, Vec<RuleMistake>> {
-    let mut fields = Fields::collect(text);
+pub(super) fn parse_custom_rule_header(
+    file: &str,
+    text: &str,
+) -> Result<CustomRuleHeader, Vec<RuleFileError>> {
+    let mut fields = RuleHeaderFields::from_header_comments(text);
     let id_line = fields.values.get("id").map_or(1, |(line, _)| *line);
-    let id = fields.parse("id", parse_id);
-    let sentence = fields.parse("sentence", |text| Ok(text.to_owned()));
-    let severity = fields.parse("severity", parse_severity);
-    let cadence = fields.parse("cadence", parse_cadence);
-    let next = fields.parse("next", |text| Ok(text.to_owned()));
-    let needs = fields.parse("needs", parse_needs).unwrap_or_default();
+    let id = fields.parse_field("id", parse_rule_id);
+    let sentence = fields.parse_field("sentence", |text| Ok(text.to_owned()));
+    let severity = fields.parse_field("severity", parse_severity);
+    let cadence = fields.parse_field("cadence", parse_rule_interval);
+    let next = fields.parse_field("next", |text| Ok(text.to_owned()));
+    let needs = fields
+        .parse_field("needs", parse_required_rule_settings)
+        .unwrap_or_default();
     match (id, sentence, severity, cadence, next) {
         (Some(id), Some(sentence), Some(severity), Some(cadence), Some(next))
             if fields.mistakes.is_empty() =>
@@ -56,7 +61,7 @@ pub(super) fn parse(file: &str, text: &str) -> Result<Header, Vec<RuleMistake>> 
                 next,
                 file: file.to_owned(),
             };
-            Ok(Header {
+            Ok(CustomRuleHeader {
                 rule,
                 id_line,
                 needs,
@@ -66,9 +71,9 @@ pub(super) fn parse(file: &str, text: &str) -> Result<Header, Vec<RuleMistake>> 
     }
 }
 
-impl<'t> Fields<'t> {
+impl<'t> RuleHeaderFields<'t> {
     /// Reads the comment lines above the query. Those without a known key are ordinary comments.
-    fn collect(text: &'t str) -> Self {
+    fn from_header_comments(text: &'t str) -> Self {
         let mut fields = Self {
             values: BTreeMap::new(),
             mistakes: Vec::new(),
@@ -79,76 +84,83 @@ impl<'t> Fields<'t> {
             .map_while(|(number, line)| Some((number, line.strip_prefix("--")?)));
         for (line, comment) in comments {
             if let Some((key, value)) = comment.split_once(':') {
-                fields.add(line, key.trim(), value.trim());
+                fields.add_field(line, key.trim(), value.trim());
             }
         }
-        for (key, example) in REQUIRED {
+        for (key, example) in REQUIRED_HEADER_KEYS {
             if !fields.values.contains_key(key) {
                 let message = format!(
                     "the header has no `{key}`. Above the query, add a line such as: -- {key}: {example}"
                 );
-                fields.reject(1, message);
+                fields.add_mistake(1, message);
             }
         }
         fields
     }
 
-    fn add(&mut self, line: usize, key: &'t str, value: &'t str) {
-        if let Some((_, why)) = BUILT_IN_ONLY.iter().find(|(name, _)| *name == key) {
+    fn add_field(&mut self, line: usize, key: &'t str, value: &'t str) {
+        if let Some((_, why)) = BUILT_IN_ONLY_KEYS.iter().find(|(name, _)| *name == key) {
             let message = format!("`{key}` is for built-in rules only; {why}. Remove this line");
-            self.reject(line, message);
+            self.add_mistake(line, message);
         }
-        let is_known = key == "needs" || REQUIRED.iter().any(|(name, _)| *name == key);
+        let is_known = key == "needs" || REQUIRED_HEADER_KEYS.iter().any(|(name, _)| *name == key);
         if !is_known || value.is_empty() {
             return;
         }
         if let Some((first, _)) = self.values.insert(key, (line, value)) {
             let message = format!("`{key}` is already set on line {first}. Remove one of the two");
-            self.reject(line, message);
+            self.add_mistake(line, message);
         }
     }
 
-    /// Parses one value. `parse` returns the advice for a wrong one.
-    fn parse<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, Advice>) -> Option<T> {
+    /// Parses the value of one header key. For a wrong value, `parse` returns advice on what to write instead.
+    fn parse_field<T>(
+        &mut self,
+        key: &str,
+        parse: impl Fn(&str) -> Result<T, InvalidHeaderValueHint>,
+    ) -> Option<T> {
         let (line, value) = *self.values.get(key)?;
         parse(value)
-            .map_err(|Advice(advice)| self.reject(line, format!("`{key}: {value}` {advice}")))
+            .map_err(|InvalidHeaderValueHint(advice)| {
+                self.add_mistake(line, format!("`{key}: {value}` {advice}"));
+            })
             .ok()
     }
 
-    fn reject(&mut self, line: usize, message: String) {
-        self.mistakes.push(RuleMistake { line, message });
+    fn add_mistake(&mut self, line: usize, message: String) {
+        self.mistakes.push(RuleFileError { line, message });
     }
 }
 
-/// The end of a sentence that begins with the wrong line.
-struct Advice(String);
+/// The advice about a wrong header value. It completes a sentence that begins by quoting the wrong line.
+struct InvalidHeaderValueHint(String);
 
-impl Advice {
+impl InvalidHeaderValueHint {
     fn new(text: &str) -> Self {
         Self(text.to_owned())
     }
 }
 
-fn parse_id(id: &str) -> Result<String, Advice> {
+fn parse_rule_id(id: &str) -> Result<String, InvalidHeaderValueHint> {
     match id.as_bytes() {
-        [b'I' | b'P', b'0'..=b'9', ..] => Err(Advice::new(
+        [b'I' | b'P', b'0'..=b'9', ..] => Err(InvalidHeaderValueHint::new(
             "is reserved, because ids that start with I or P belong to the built-in rules. \
              Use another letter, such as T1",
         )),
         [b'A'..=b'Z', b'0'..=b'9'] | [b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9'] => Ok(id.to_owned()),
-        _ => Err(Advice::new(
+        _ => Err(InvalidHeaderValueHint::new(
             "is not a rule id. Write one capital letter and a number up to 99, such as T1",
         )),
     }
 }
 
-fn parse_severity(word: &str) -> Result<Severity, Advice> {
-    word.parse()
-        .map_err(|_| Advice::new("is not a severity. Write critical, caution or unclear"))
+fn parse_severity(word: &str) -> Result<Severity, InvalidHeaderValueHint> {
+    word.parse().map_err(|_| {
+        InvalidHeaderValueHint::new("is not a severity. Write critical, caution or unclear")
+    })
 }
 
-fn parse_cadence(text: &str) -> Result<Seconds, Advice> {
+fn parse_rule_interval(text: &str) -> Result<Seconds, InvalidHeaderValueHint> {
     let in_unit = |(unit, seconds): (char, u64)| {
         let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
         number.checked_mul(seconds).map(Seconds)
@@ -156,15 +168,18 @@ fn parse_cadence(text: &str) -> Result<Seconds, Advice> {
     [('s', 1), ('m', 60), ('h', 3_600)]
         .into_iter()
         .find_map(in_unit)
-        .filter(|cadence| (Seconds(1)..=LONGEST_CADENCE).contains(cadence))
+        .filter(|cadence| (Seconds(1)..=MAX_RULE_INTERVAL).contains(cadence))
         .ok_or_else(|| {
-            Advice::new("is not a duration from 1s to 1h. Write a value such as 60s or 5m")
+            InvalidHeaderValueHint::new(
+                "is not a duration from 1s to 1h. Write a value such as 60s or 5m",
+            )
         })
 }
 
-/// Accepts a key as `[policy.rules]` spells it, `retention`, and as `$3` does, `retention_s`.
-fn parse_needs(list: &str) -> Result<Vec<String>, Advice> {
-    let known = policy_keys();
+/// Parses the list of rule settings that a rule needs. A key may be spelled as in `[policy.rules]`, `retention`, or as
+/// in `$3`, `retention_s`.
+fn parse_required_rule_settings(list: &str) -> Result<Vec<String>, InvalidHeaderValueHint> {
+    let known = rule_setting_keys();
     let find = |name: &str| {
         known
             .iter()
@@ -173,7 +188,7 @@ fn parse_needs(list: &str) -> Result<Vec<String>, Advice> {
     };
     let needs: Option<Vec<String>> = list.split(',').map(str::trim).map(find).collect();
     needs.ok_or_else(|| {
-        Advice(format!(
+        InvalidHeaderValueHint(format!(
             "names a value that [policy.rules] does not have. Choose from {}",
             known.join(", ")
         ))

@@ -3,34 +3,34 @@
 //! A file must pass the gate and return the columns that this release reads. Otherwise it is left
 //! out with a warning, and the built-in one is used.
 
-use super::{OwnRule, RuleMistake, parse_query, statement};
-use crate::database::{Columns, Database};
-use crate::gate::{self, Form};
+use super::{CustomRule, RuleFileError, parse_rule_query, statement};
+use crate::database::{Database, ResultColumnTypes};
+use crate::gate::{self, SqlTextKind};
 use crate::library;
 use crate::named_query::NamedQuery;
-use crate::profile::{self, Profile, RuleFile};
+use crate::profile::{self, PreparedRule, QueryProfile};
 use crate::statement::Checked;
 use payments::rule::Rule;
 
 /// A file below the folder of `--queries`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QueryFile {
-    /// Its path in messages.
+    /// The file's path as messages show it.
     pub shown: String,
-    /// The names of its folders below that folder, and its own name last.
+    /// The file's path below the folder of `--queries`, as folder names followed by the file name.
     pub path: Vec<String>,
-    /// Its text, or why it could not be read.
+    /// The file's text, or the reason why it could not be read.
     pub text: Result<String, String>,
 }
 
-/// What became of a file.
+/// Whether a file of `--queries` was used or left out.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Replacement {
+pub enum QueryFileOutcome {
     Used { file: String },
     LeftOut { file: String, why: String },
 }
 
-impl Replacement {
+impl QueryFileOutcome {
     pub fn warning(&self) -> Option<String> {
         match self {
             Self::Used { .. } => None,
@@ -42,26 +42,32 @@ impl Replacement {
     }
 }
 
-impl Profile {
-    pub fn replacement_warnings(&self) -> impl Iterator<Item = String> {
-        self.replacements.iter().filter_map(Replacement::warning)
+impl QueryProfile {
+    pub fn unused_query_file_warnings(&self) -> impl Iterator<Item = String> {
+        self.replacements
+            .iter()
+            .filter_map(QueryFileOutcome::warning)
     }
 }
 
-pub(super) async fn apply(files: &[QueryFile], profile: &mut Profile, reading: &mut impl Database) {
+pub(super) async fn apply_query_files(
+    files: &[QueryFile],
+    profile: &mut QueryProfile,
+    reading: &mut impl Database,
+) {
     for file in files {
-        let result = replace(file, profile, reading).await;
+        let result = apply_query_file(file, profile, reading).await;
         let file = file.shown.clone();
         profile.replacements.push(match result {
-            Ok(()) => Replacement::Used { file },
-            Err(why) => Replacement::LeftOut { file, why },
+            Ok(()) => QueryFileOutcome::Used { file },
+            Err(why) => QueryFileOutcome::LeftOut { file, why },
         });
     }
 }
 
-async fn replace(
+async fn apply_query_file(
     file: &QueryFile,
-    profile: &mut Profile,
+    profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) -> Result<(), String> {
     let text = file.text.as_ref().map_err(Clone::clone)?;
@@ -76,7 +82,8 @@ async fn replace(
             let (rule, needs) = built_in_rule(name).ok_or(
                 "no built-in rule has that name. Put a rule of your own into the folder of [rules]",
             )?;
-            let own = parse_rule(&file.shown, text, rule, needs).map_err(built_in_is_used)?;
+            let own =
+                parse_replacement_rule(&file.shown, text, rule, needs).map_err(built_in_is_used)?;
             replace_rule(own, profile, reading)
                 .await
                 .map_err(built_in_is_used)
@@ -85,10 +92,10 @@ async fn replace(
             let query = NamedQuery::all()
                 .find(|query| name.strip_suffix(".sql") == Some(query.as_str()))
                 .ok_or("no built-in query has that name")?;
-            let built_in = profile.query(query).map_err(|why| {
+            let built_in = profile.query_statement(query).map_err(|why| {
                 format!("that query is off, so its columns are not known ({why})")
             })?;
-            let checked = check_query(&file.shown, text, built_in, reading).await;
+            let checked = check_replacement_query(&file.shown, text, built_in, reading).await;
             profile
                 .queries
                 .insert(query, Ok(checked.map_err(built_in_is_used)?));
@@ -103,20 +110,21 @@ async fn replace(
 }
 
 fn built_in_rule(name: &str) -> Option<(Rule, Vec<String>)> {
-    let (file, text) =
-        library::rules().find(|(file, _)| file.strip_prefix("rules/") == Some(name))?;
-    profile::header::parse(file, text).map(|(rule, needs, _)| (rule, needs))
+    let (file, text) = library::built_in_rule_files()
+        .find(|(file, _)| file.strip_prefix("rules/") == Some(name))?;
+    profile::header::parse_built_in_rule_header(file, text).map(|(rule, needs, _)| (rule, needs))
 }
 
-/// Reads a rule under the built-in one's id. A complete header replaces the built-in wording.
-fn parse_rule(
+/// Parses a rule file that replaces a built-in rule and keeps that rule's id. A complete header replaces the built-in
+/// wording.
+fn parse_replacement_rule(
     file: &str,
     text: &str,
     built_in: Rule,
     needs: Vec<String>,
-) -> Result<OwnRule, String> {
+) -> Result<CustomRule, String> {
     let id = built_in.id.clone();
-    let (rule, needs) = profile::header::parse(file, text)
+    let (rule, needs) = profile::header::parse_built_in_rule_header(file, text)
         .map_or((built_in, needs), |(rule, needs, _)| (rule, needs));
     let rule = Rule {
         id,
@@ -125,23 +133,23 @@ fn parse_rule(
     };
     // In the first release the policy was the second parameter.
     let text = text.replace("$2::jsonb", "$3::jsonb");
-    let describe = |mistake: &RuleMistake| format!("line {}: {}", mistake.line, mistake.message);
-    let query = parse_query(&text).map_err(|mistake| describe(&mistake))?;
-    OwnRule::new(rule, 1, needs, query, &text)
+    let describe = |mistake: &RuleFileError| format!("line {}: {}", mistake.line, mistake.message);
+    let query = parse_rule_query(&text).map_err(|mistake| describe(&mistake))?;
+    CustomRule::new(rule, 1, needs, query, &text)
         .map_err(|mistakes| mistakes.iter().map(describe).collect::<Vec<_>>().join("; "))
 }
 
 async fn replace_rule(
-    own: OwnRule,
-    profile: &mut Profile,
+    own: CustomRule,
+    profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) -> Result<(), String> {
-    let checked = statement::prepare(&own, reading)
+    let checked = statement::prepare_custom_rule(&own, reading)
         .await
         .map_err(|why| why.to_string())?;
     profile.rules_off.retain(|(rule, _)| rule.id != own.rule.id);
-    let file = RuleFile {
-        coverage: own.coverage(),
+    let file = PreparedRule {
+        coverage: own.row_coverage(),
         rule: own.rule,
         needs: own.needs,
         checked,
@@ -159,22 +167,22 @@ async fn replace_rule(
     Ok(())
 }
 
-async fn check_query(
+async fn check_replacement_query(
     file: &str,
     text: &str,
     built_in: &Checked,
     reading: &mut impl Database,
 ) -> Result<Checked, String> {
-    let passed = gate::read(Form::Query, text)
+    let passed = gate::validate_sql(SqlTextKind::Query, text)
         .map_err(|refused| format!("line {}: {}", refused.at.line, refused.why))?;
-    let volatile = statement::first_volatile(&passed.calls, reading).await;
+    let volatile = statement::find_volatile_call(&passed.calls, reading).await;
     if let Some(call) = volatile.map_err(|why| why.to_string())? {
         return Err(format!(
             "line {}: {}() is volatile, so it may change data",
             call.at.line, call.name
         ));
     }
-    let checked = built_in.replaced(file, passed.text.trim());
+    let checked = built_in.with_replaced_sql(file, passed.text.trim());
     let wanted = reading
         .describe(built_in)
         .await
@@ -188,7 +196,7 @@ async fn check_query(
         .describe(&checked)
         .await
         .map_err(|why| why.to_string())?;
-    match lacking_columns(&wanted, &found).as_slice() {
+    match missing_or_mistyped_columns(&wanted, &found).as_slice() {
         [] => Ok(checked),
         [only] => Err(format!("it does not return the column {only}")),
         [first, more @ ..] => Err(format!(
@@ -199,7 +207,10 @@ async fn check_query(
 }
 
 /// Lists the wanted columns that are absent or have another type, each with its type.
-fn lacking_columns(wanted: &Columns, found: &Columns) -> Vec<String> {
+fn missing_or_mistyped_columns(
+    wanted: &ResultColumnTypes,
+    found: &ResultColumnTypes,
+) -> Vec<String> {
     let is_text = |kind: &str| ["text", "varchar", "name"].contains(&kind);
     let fits = |name: &str, kind: &str| {
         found

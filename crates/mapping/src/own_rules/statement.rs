@@ -1,63 +1,69 @@
 //! Checks a team's rule against the server and wraps it in a statement that returns the columns of a built-in rule.
 
-use super::{OwnRule, line_of};
-use crate::database::{Columns, Database};
-use crate::gate::Call;
+use super::{CustomRule, line_number_of_sql_name};
+use crate::database::{Database, ResultColumnTypes};
+use crate::gate::SqlFunctionCall;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
-use payments::rule::MOST_BREACHES;
+use payments::rule::MAX_VIOLATIONS_PER_RULE;
 
-/// Surrounds a rule's query. `given` declares the types of the parameters that the query does not use. No relation of
-/// a mapping is put in front of it, so every table name means the team's own table.
-const WRAPPER: &str = "SELECT {columns} FROM ({query}) AS own, \
+/// The SQL that wraps a custom rule's query. `given` declares the types of the parameters that the query does not use.
+/// No mapped relation is put in front of the query, so every table name means the team's own table.
+const RULE_WRAPPER_SQL: &str = "SELECT {columns} FROM ({query}) AS own, \
     (SELECT $1::timestamptz AS since, $2::timestamptz AS until, $3::jsonb AS policy) AS given LIMIT {limit}";
 
-/// The position of the first of the functions `$2`, in the schemas `$1` or on the search path, that is volatile.
-const FIRST_VOLATILE: &str = "SELECT c.nth - 1 AS nth \
+/// The query for the position of the first volatile function among the names in `$2`, looked up in the schemas `$1` or
+/// on the search path.
+const FIRST_VOLATILE_FUNCTION_SQL: &str = "SELECT c.nth - 1 AS nth \
     FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS c (schema, name, nth) \
     WHERE EXISTS (SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
         WHERE f.proname = c.name AND f.provolatile = 'v' \
         AND CASE WHEN c.schema = '' THEN pg_catalog.pg_function_is_visible(f.oid) ELSE n.nspname = c.schema END) \
     ORDER BY c.nth LIMIT 1";
 
-/// Columns that may have any type and are read as text.
-const TEXT_COLUMNS: &[&str] = &["scope", "key", "order_id", "payment_id", "ref", "currency"];
+/// The result columns of a custom rule that may have any type and are read as text.
+const RULE_RESULT_TEXT_COLUMNS: &[&str] =
+    &["scope", "key", "order_id", "payment_id", "ref", "currency"];
 
-const OTHER_COLUMNS: &[&str] = &["amount", "amount_major", "at", "detail"];
+const OTHER_RULE_RESULT_COLUMNS: &[&str] = &["amount", "amount_major", "at", "detail"];
 
-const INTEGERS: &[&str] = &["int2", "int4", "int8"];
+const INTEGER_TYPES: &[&str] = &["int2", "int4", "int8"];
 
 /// The statement to send for a rule.
 ///
 /// # Errors
 /// The query calls a volatile function, does not fit the tables, or returns a column that cannot be shown.
-pub(super) async fn prepare(
-    own: &OwnRule,
+pub(super) async fn prepare_custom_rule(
+    own: &CustomRule,
     reading: &mut impl Database,
 ) -> Result<Checked, StoreError> {
-    if let Some(call) = first_volatile(&own.query.calls, reading).await? {
+    if let Some(call) = find_volatile_call(&own.query.calls, reading).await? {
         let message = format!(
             "{}() is volatile, so it may change data. Use a stable or immutable function, \
              such as now()",
             call.name
         );
         let line = usize::try_from(call.at.line).unwrap_or(1);
-        return Err(mistake(own, line, &message));
+        return Err(invalid_rule_error(own, line, &message));
     }
     let columns = reading
-        .describe(&wrap(own, "own.*"))
+        .describe(&wrap_rule_query(own, "own.*"))
         .await
-        .map_err(|error| with_line(own, error))?;
-    if let Some((name, message)) = wrong_column(&columns) {
-        return Err(mistake(own, line_of(&own.text, name), &message));
+        .map_err(|error| add_line_to_error(own, error))?;
+    if let Some((name, message)) = find_invalid_column(&columns) {
+        return Err(invalid_rule_error(
+            own,
+            line_number_of_sql_name(&own.text, name),
+            &message,
+        ));
     }
-    Ok(wrap(own, &select_list(&columns)))
+    Ok(wrap_rule_query(own, &rule_result_select_list(&columns)))
 }
 
-pub(super) async fn first_volatile<'c>(
-    calls: &'c [Call],
+pub(super) async fn find_volatile_call<'c>(
+    calls: &'c [SqlFunctionCall],
     reading: &mut impl Database,
-) -> Result<Option<&'c Call>, StoreError> {
+) -> Result<Option<&'c SqlFunctionCall>, StoreError> {
     if calls.is_empty() {
         return Ok(None);
     }
@@ -66,23 +72,26 @@ pub(super) async fn first_volatile<'c>(
         .map(|call| (call.schema.clone().unwrap_or_default(), call.name.clone()))
         .unzip();
     let given = [schemas, names];
-    let position: Option<usize> = reading.fetch_positions(FIRST_VOLATILE, &given).await?.pop();
+    let position: Option<usize> = reading
+        .fetch_positions(FIRST_VOLATILE_FUNCTION_SQL, &given)
+        .await?
+        .pop();
     Ok(position.and_then(|position| calls.get(position)))
 }
 
-fn wrap(own: &OwnRule, columns: &str) -> Checked {
+fn wrap_rule_query(own: &CustomRule, columns: &str) -> Checked {
     // The query goes in last, so that nothing in its text is replaced.
-    let sql = WRAPPER
+    let sql = RULE_WRAPPER_SQL
         .replace("{columns}", columns)
-        .replace("{limit}", &MOST_BREACHES.to_string())
+        .replace("{limit}", &MAX_VIOLATIONS_PER_RULE.to_string())
         .replace("{query}", own.query.text.trim());
-    Checked::written(&own.rule.file, sql, WRAPPER)
+    Checked::from_generated_sql(&own.rule.file, sql, RULE_WRAPPER_SQL)
 }
 
-/// The first column that cannot be shown, and what to write instead.
-fn wrong_column(columns: &Columns) -> Option<(&str, String)> {
+/// Returns the first result column of a custom rule that cannot be shown, and what to write instead.
+fn find_invalid_column(columns: &ResultColumnTypes) -> Option<(&str, String)> {
     columns.iter().find_map(|(name, kind)| {
-        let is_integer = INTEGERS.contains(&kind.as_str());
+        let is_integer = INTEGER_TYPES.contains(&kind.as_str());
         let message = match name.as_str() {
             "at" if kind != "timestamptz" => format!(
                 "column `at` is {kind} and must be timestamptz. Write: …::timestamp AT TIME ZONE 'UTC' AS at"
@@ -101,20 +110,20 @@ fn wrong_column(columns: &Columns) -> Option<(&str, String)> {
             "amount" | "amount_major" if !columns.contains_key("currency") => format!(
                 "column `{name}` needs a column `currency` beside it. Add one, such as 'EUR' AS currency"
             ),
-            known if TEXT_COLUMNS.contains(&known) || OTHER_COLUMNS.contains(&known) => {
+            known if RULE_RESULT_TEXT_COLUMNS.contains(&known) || OTHER_RULE_RESULT_COLUMNS.contains(&known) => {
                 return None;
             }
             _ => format!(
                 "a rule cannot return a column `{name}`. Remove it, or name it with AS as one of {}",
-                [TEXT_COLUMNS, OTHER_COLUMNS].concat().join(", ")
+                [RULE_RESULT_TEXT_COLUMNS, OTHER_RULE_RESULT_COLUMNS].concat().join(", ")
             ),
         };
         Some((name.as_str(), message))
     })
 }
 
-/// The columns of a built-in rule, with NULL for those that the query lacks.
-fn select_list(columns: &Columns) -> String {
+/// Returns a SELECT list with the columns that built-in rules return, with NULL for those that the custom query lacks.
+fn rule_result_select_list(columns: &ResultColumnTypes) -> String {
     let value = |name: &str, kind: &str| {
         if columns.contains_key(name) {
             format!("own.{name}::{kind}")
@@ -122,7 +131,7 @@ fn select_list(columns: &Columns) -> String {
             format!("NULL::{kind}")
         }
     };
-    let mut list: Vec<String> = TEXT_COLUMNS
+    let mut list: Vec<String> = RULE_RESULT_TEXT_COLUMNS
         .iter()
         .map(|name| format!("{} AS {name}", value(name, "text")))
         .collect();
@@ -143,8 +152,9 @@ fn select_list(columns: &Columns) -> String {
     list.join(", ")
 }
 
-/// Adds the line to an error of the server: the first one that has the name which the server objects to.
-fn with_line(own: &OwnRule, error: StoreError) -> StoreError {
+/// Adds a line number of the rule file to a database error. The line is the first one that contains the name which the
+/// server rejected.
+fn add_line_to_error(own: &CustomRule, error: StoreError) -> StoreError {
     let StoreError::Database { meaning, .. } = &error else {
         return error;
     };
@@ -157,12 +167,13 @@ fn with_line(own: &OwnRule, error: StoreError) -> StoreError {
         before.split('(').next()?.rsplit(' ').next()
     });
     let name = name.and_then(|name| name.rsplit('.').next());
-    let line = line_of(&own.text, name.unwrap_or_default());
-    mistake(own, line, &format!("{message}. Correct the query"))
+    let line = line_number_of_sql_name(&own.text, name.unwrap_or_default());
+    invalid_rule_error(own, line, &format!("{message}. Correct the query"))
 }
 
-/// Not `CannotAnswer`, which would show the rule as off: a wrong rule must be NOT KNOWN.
-fn mistake(own: &OwnRule, line: usize, message: &str) -> StoreError {
+/// Builds the error for a wrong rule. It is not `CannotAnswer`, which would show the rule as off, because a wrong rule
+/// must be shown as NOT KNOWN.
+fn invalid_rule_error(own: &CustomRule, line: usize, message: &str) -> StoreError {
     StoreError::WrongRule {
         file: own.rule.file.clone(),
         line,

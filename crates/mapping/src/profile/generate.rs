@@ -3,22 +3,22 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use crate::finish::{self, Step};
-use crate::install::Generated;
-use crate::profile::{Installed, Profile, Proof, WriteTerms};
-use crate::template::Templates;
-use crate::vet::tables_read_by;
-use crate::{Mapping, Relation, Schema, Source, Table};
+use crate::finish::{self, DirectWriteAction};
+use crate::install::GeneratedInstallSql;
+use crate::profile::{QueryProfile, RuleEnforcingIndex, SchemaInstallLevel, WriteCapabilities};
+use crate::template::QueryTemplates;
+use crate::vet::referenced_table_names;
+use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
-use payments::application::Application;
-use payments::live::KeyFormat;
-use payments::rule::ORDER_RULES;
-use payments::terms::{DirectWrites, MappingVersion, Orders};
+use payments::application::FinishViaApplicationConfig;
+use payments::live::ReconciliationStateKeyFormat;
+use payments::rule::PAYMENT_VS_ORDER_RULE_IDS;
+use payments::terms::{DirectWriteSupport, OrderPaymentModel, TableMappingVersion};
 use payments::time::Seconds;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
-/// The roles that each signal counts.
-const SIGNALS: &[(Signal, &str)] = &[
+/// The parts of the table mapping that each monitored count, such as stuck records, needs.
+const MAPPINGS_REQUIRED_PER_SIGNAL: &[(Signal, &str)] = &[
     (Signal::Stuck, "idempotency_keys.in_progress"),
     (
         Signal::Unknown,
@@ -29,33 +29,37 @@ const SIGNALS: &[(Signal, &str)] = &[
     (Signal::Escalated, "installed"),
 ];
 
-/// How many profiles are remembered. Databases with the same tables share the texts of one.
-const REMEMBERED: usize = 4;
+/// The number of profiles that are cached. Databases with the same tables share the SQL texts of one profile.
+const PROFILE_CACHE_SIZE: usize = 4;
 
-/// The queries and rules for a schema. One that cannot be asked there has a sentence that says why.
-pub(crate) fn profile(schema: &Schema, installed: Installed) -> Profile {
-    static WRITTEN: Mutex<Vec<(Schema, Installed, Profile)>> = Mutex::new(Vec::new());
-    let lock = || WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
-    let is_same =
-        |(known, level, _): &&(Schema, Installed, Profile)| *level == installed && known == schema;
+/// Returns the queries and rules for a schema. Each one that cannot run on that schema has a sentence that says why.
+pub(crate) fn cached_query_profile(schema: &Schema, installed: SchemaInstallLevel) -> QueryProfile {
+    static PROFILE_CACHE: Mutex<Vec<(Schema, SchemaInstallLevel, QueryProfile)>> =
+        Mutex::new(Vec::new());
+    let lock = || PROFILE_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_same = |(known, level, _): &&(Schema, SchemaInstallLevel, QueryProfile)| {
+        *level == installed && known == schema
+    };
     if let Some((_, _, profile)) = lock().iter().find(is_same) {
         return profile.clone();
     }
-    let profile = write(schema, installed);
+    let profile = generate_query_profile(schema, installed);
     let mut written = lock();
     written.insert(0, (schema.clone(), installed, profile.clone()));
-    written.truncate(REMEMBERED);
+    written.truncate(PROFILE_CACHE_SIZE);
     profile
 }
 
-fn write(schema: &Schema, installed: Installed) -> Profile {
-    let templates = Templates::new(schema, installed);
-    let mut profile = Profile::new(|file| templates.fill(file), installed);
-    let off = SIGNALS
+fn generate_query_profile(schema: &Schema, installed: SchemaInstallLevel) -> QueryProfile {
+    let templates = QueryTemplates::new(schema, installed);
+    let mut profile = QueryProfile::new(|file| templates.render_file(file), installed);
+    let off = MAPPINGS_REQUIRED_PER_SIGNAL
         .iter()
-        .filter_map(|(signal, roles)| Some((*signal, templates.has(roles).err()?)));
+        .filter_map(|(signal, roles)| {
+            Some((*signal, templates.check_template_condition(roles).err()?))
+        });
     profile.signals_off.extend(off);
-    if schema.has("payments.unknown").is_err() {
+    if schema.require_mapped("payments.unknown").is_err() {
         profile.signals_off.insert(
             Signal::Pending,
             "open payments count as unknown outcomes".to_owned(),
@@ -65,114 +69,125 @@ fn write(schema: &Schema, installed: Installed) -> Profile {
     if schema.table(Relation::Orders).is_none() {
         profile
             .rules_off
-            .retain(|(rule, _)| !ORDER_RULES.contains(&rule.id.as_str()));
+            .retain(|(rule, _)| !PAYMENT_VS_ORDER_RULE_IDS.contains(&rule.id.as_str()));
     }
     // Only Adyen's customers need it, so it is listed only where it runs.
     profile
         .rules_off
-        .retain(|(rule, _)| rule.id != payments::rule::EVENT_RULE);
+        .retain(|(rule, _)| rule.id != payments::rule::ADYEN_EVENT_RULE_ID);
     for file in &mut profile.rules {
         file.proof = file
             .proof
             .as_ref()
-            .and_then(|proof| in_own_names(schema, proof));
+            .and_then(|proof| index_with_real_column_names(schema, proof));
     }
     profile.name.clone_from(&schema.mapping.name);
-    profile.order_paid = schema.mapping.order_paid();
+    profile.order_paid = schema.mapping.payments_per_order();
     profile.tables = {
         let names: BTreeSet<String> = schema
             .mapping
             .tables
             .values()
-            .flat_map(tables_read_by)
+            .flat_map(referenced_table_names)
             .collect();
         names
             .into_iter()
             .filter(|name| schema.catalog.contains_key(name))
             .collect()
     };
-    profile.terms = write_terms(schema);
-    profile.direct_writes = direct_writes(schema);
-    profile.application = finish::application(&schema.mapping).cloned();
-    profile.version = (installed == Installed::Current).then(|| version(schema));
+    profile.terms = write_capabilities(schema);
+    profile.direct_writes = direct_write_support(schema);
+    profile.application = finish::application_mark_paid_config(&schema.mapping).cloned();
+    profile.version = (installed == SchemaInstallLevel::Current).then(|| mapping_version(schema));
     profile
 }
 
-fn version(schema: &Schema) -> MappingVersion {
-    let roles = Mapping::identity(Some(&schema.mapping), KeyFormat::V2);
-    let step = finish::application(&schema.mapping).map(Application::identity);
-    MappingVersion {
-        installed: Generated::new(schema).mark().to_owned(),
-        settings: guard::plan::hash_of(&[&roles, &step.unwrap_or_default()]).to_string(),
+fn mapping_version(schema: &Schema) -> TableMappingVersion {
+    let roles = Mapping::fingerprint_text(Some(&schema.mapping), ReconciliationStateKeyFormat::V2);
+    let step = finish::application_mark_paid_config(&schema.mapping)
+        .map(FinishViaApplicationConfig::fingerprint_text);
+    TableMappingVersion {
+        installed: GeneratedInstallSql::new(schema).functions_hash().to_owned(),
+        settings: guard::plan::hash_plan_parts(&[&roles, &step.unwrap_or_default()]).to_string(),
     }
 }
 
-/// Whether `[finish]` would be accepted: records and payments must be ordinary tables on one server, and the application
-/// must have no step of its own.
-fn direct_writes(schema: &Schema) -> DirectWrites {
-    let is_ordinary = |table: &Table| {
+/// Returns whether a `[finish]` section would be accepted. Idempotency records and payments must be ordinary tables on
+/// one server, and the application must not be configured to mark payments as paid itself.
+fn direct_write_support(schema: &Schema) -> DirectWriteSupport {
+    let is_ordinary = |table: &RelationMapping| {
         let found = schema.catalog.get(&table.from);
         found.is_some_and(|found| found.is_table)
     };
     let mut written = [Relation::IdempotencyKeys, Relation::Payments]
         .into_iter()
         .filter_map(|relation| schema.table(relation));
-    let has_own_step = finish::application(&schema.mapping).is_some();
-    if !has_own_step && schema.writes_off().is_none() && written.all(is_ordinary) {
-        DirectWrites::Possible {
+    let has_own_step = finish::application_mark_paid_config(&schema.mapping).is_some();
+    if !has_own_step && schema.direct_writes_disabled_reason().is_none() && written.all(is_ordinary)
+    {
+        DirectWriteSupport::Possible {
             schema: schema.mapping.name.clone(),
         }
     } else {
-        DirectWrites::Impossible
+        DirectWriteSupport::Impossible
     }
 }
 
-fn write_terms(schema: &Schema) -> WriteTerms {
-    let orders = match schema.mapping.order_paid() {
+fn write_capabilities(schema: &Schema) -> WriteCapabilities {
+    let orders = match schema.mapping.payments_per_order() {
         _ if schema
-            .has("payments.order_id")
-            .or_else(|_| schema.has("idempotency_keys.order_id"))
+            .require_mapped("payments.order_id")
+            .or_else(|_| schema.require_mapped("idempotency_keys.order_id"))
             .is_err() =>
         {
-            Orders::NotMapped
+            OrderPaymentModel::NotMapped
         }
-        OrderPaid::Once => Orders::PaidOnce,
-        OrderPaid::Several => Orders::PaidSeveralTimes,
+        PaymentsAllowedPerOrder::Once => OrderPaymentModel::PaidOnce,
+        PaymentsAllowedPerOrder::Several => OrderPaymentModel::PaidSeveralTimes,
     };
-    WriteTerms {
-        adopt: finish::effects(schema, Step::Adopt),
-        fail: finish::effects(schema, Step::Fail),
-        hold: finish::leased_relation(schema)
-            .filter(|_| !finish::statements(schema, Step::Hold).is_empty()),
+    WriteCapabilities {
+        adopt: finish::direct_write_effects(schema, DirectWriteAction::Adopt),
+        fail: finish::direct_write_effects(schema, DirectWriteAction::Fail),
+        hold: finish::find_table_with_lease(schema).filter(|_| {
+            !finish::direct_write_statements(schema, DirectWriteAction::Hold).is_empty()
+        }),
         orders,
-        payment_row: finish::payment_row(schema),
-        staging_charges: schema.staging_charges(),
-        worker_life: Some(Seconds(schema.worker_life())).filter(|life| life.0 > 0),
+        payment_row: finish::payment_row_insert_timing(schema),
+        staging_charges: schema.charge_modes_allowed_in_staging(),
+        worker_life: Some(Seconds(schema.worker_seconds_after_lease_end()))
+            .filter(|life| life.0 > 0),
     }
 }
 
-/// The unique index that would prove a rule, translated from relation and roles to the table's own names.
-fn in_own_names(schema: &Schema, proof: &Proof) -> Option<Proof> {
+/// Returns the unique index that would enforce a rule, with its relation and column roles replaced by the team's own
+/// table and column names.
+fn index_with_real_column_names(
+    schema: &Schema,
+    proof: &RuleEnforcingIndex,
+) -> Option<RuleEnforcingIndex> {
     let relation: Relation = proof.table.parse().ok()?;
     let table = schema.table(relation).filter(|table| !table.is_select())?;
     // An index without the provider proves more than one with it. Every other role must be a column.
-    let is_needed = |role: &&String| role.as_str() != "provider" || table.column(role).is_some();
+    let is_needed =
+        |role: &&String| role.as_str() != "provider" || table.column_name_for_role(role).is_some();
     let columns = proof
         .columns
         .iter()
         .filter(is_needed)
-        .map(|role| table.column(role).map(str::to_owned));
+        .map(|role| table.column_name_for_role(role).map(str::to_owned));
     let only = match proof.only.strip_suffix(" IS NOT NULL") {
-        Some(role) => format!("{} IS NOT NULL", table.column(role)?),
+        Some(role) => format!("{} IS NOT NULL", table.column_name_for_role(role)?),
         None => match (
-            table.column("status"),
-            table.source("succeeded").map(Source::words),
+            table.column_name_for_role("status"),
+            table
+                .column_role_source("succeeded")
+                .map(ColumnRoleSource::column_names_or_status_values),
         ) {
             (Some(status), Some([paid])) => format!("{status} = '{paid}'"),
             _ => String::new(),
         },
     };
-    Some(Proof {
+    Some(RuleEnforcingIndex {
         table: table.from.clone(),
         columns: columns.collect::<Option<_>>()?,
         only,

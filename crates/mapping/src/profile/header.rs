@@ -1,14 +1,15 @@
 //! Parses the header of a built-in rule: its comment lines of the form `-- key: value`.
 
-use super::Proof;
+use super::RuleEnforcingIndex;
 use payments::rule::Rule;
 use payments::time::Seconds;
 
-/// What a rule's header says: the rule, the policy values it cannot be judged without, and the index that proves it.
-pub(crate) type Header = (Rule, Vec<String>, Option<Proof>);
+/// The content of a built-in rule's header: the rule, the settings that it needs, and the unique index that enforces
+/// it.
+pub(crate) type BuiltInRuleHeader = (Rule, Vec<String>, Option<RuleEnforcingIndex>);
 
-/// Reads a rule's header; `None` when it is not whole.
-pub(crate) fn parse(file: &str, text: &str) -> Option<Header> {
+/// Parses a built-in rule's header. Returns `None` if the header is incomplete.
+pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<BuiltInRuleHeader> {
     let describe = |word: &str| {
         text.lines().find_map(|line| {
             line.strip_prefix("-- ")?
@@ -32,18 +33,18 @@ pub(crate) fn parse(file: &str, text: &str) -> Option<Header> {
         .map(|needs| needs.split(", ").map(str::to_owned).collect())
         .unwrap_or_default();
     let proof = match describe("proof") {
-        Some(proof) => Some(index(proof)?),
+        Some(proof) => Some(parse_enforcing_index(proof)?),
         None => None,
     };
     Some((rule, needs, proof))
 }
 
-/// `table (column, …) WHERE condition`.
-fn index(text: &str) -> Option<Proof> {
+/// Parses an index that is written as `table (column, …) WHERE condition`.
+fn parse_enforcing_index(text: &str) -> Option<RuleEnforcingIndex> {
     let (index, only) = text.split_once(" WHERE ")?;
     let (table, columns) = index.strip_suffix(')')?.split_once(" (")?;
     let columns = columns.split(", ").map(str::to_owned).collect();
-    Some(Proof {
+    Some(RuleEnforcingIndex {
         table: table.to_owned(),
         columns,
         only: only.to_owned(),
@@ -54,14 +55,14 @@ fn index(text: &str) -> Option<Proof> {
 mod tests {
     use super::*;
     use crate::library;
-    use payments::policy::RulePolicy;
+    use payments::policy::RuleParameters;
 
     #[test]
     fn the_header_of_every_shipped_rule_is_whole() {
-        let policy = serde_json::to_value(RulePolicy::default()).unwrap();
-        for (file, text) in library::rules() {
-            let (rule, needs, _) =
-                parse(file, text).unwrap_or_else(|| panic!("the header of {file}"));
+        let policy = serde_json::to_value(RuleParameters::default()).unwrap();
+        for (file, text) in library::built_in_rule_files() {
+            let (rule, needs, _) = parse_built_in_rule_header(file, text)
+                .unwrap_or_else(|| panic!("the header of {file}"));
             assert!(
                 needs.iter().all(|need| policy.get(need).is_some()),
                 "{file}: {needs:?}"

@@ -7,30 +7,30 @@
 
 use std::collections::HashSet;
 
-use super::{Alarm, Assessment, Level};
-use crate::approvals::waiting_for_service;
+use super::{Alarm, AlarmAssessment, Level};
+use crate::approvals::pending_resume_decisions;
 use crate::snapshot::{Signal, Snapshot};
-use guard::approval::{MOST_DECISIONS, ResumeRequest, WAITING_FOR_SERVICE};
+use guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, WAITING_FOR_SERVICE};
 use payments::ids::RecordId;
 use payments::money::Count;
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::time;
 
-const KEY: &str = "waiting_for_service";
+const WAITING_FOR_SERVICE_ALARM_KEY: &str = "waiting_for_service";
 
 /// Returns the ids of the records for which the payment service has yet to carry out an operator's
 /// decision.
-pub fn operations(snapshot: &Snapshot) -> HashSet<&RecordId> {
-    let waiting = waiting_for_service(snapshot).unwrap_or_default();
+pub fn record_ids_awaiting_service(snapshot: &Snapshot) -> HashSet<&RecordId> {
+    let waiting = pending_resume_decisions(snapshot).unwrap_or_default();
     waiting.into_iter().map(|decision| &decision.id).collect()
 }
 
 /// Replaces the alarms about stuck and unknown payments with one warning, if an operator has
 /// already decided the outcome of all those payments.
-pub(super) fn replace_alarms(snapshot: &Snapshot, alarms: &mut Vec<Alarm>) {
-    let decided = operations(snapshot);
-    let is_covered = |signal| is_all_decided(snapshot, signal, &decided);
+pub(super) fn downgrade_alarms_awaiting_service(snapshot: &Snapshot, alarms: &mut Vec<Alarm>) {
+    let decided = record_ids_awaiting_service(snapshot);
+    let is_covered = |signal| has_decision_for_every_payment(snapshot, signal, &decided);
     let critical: Vec<Signal> = alarms
         .iter()
         .filter_map(|alarm| alarm.signal)
@@ -40,12 +40,16 @@ pub(super) fn replace_alarms(snapshot: &Snapshot, alarms: &mut Vec<Alarm>) {
         return;
     }
     alarms.retain(|alarm| !alarm.signal.is_some_and(is_covered));
-    alarms.extend(warning(snapshot));
+    alarms.extend(waiting_for_service_alarm(snapshot));
 }
 
-/// Returns true if an operator has decided every payment that the signal counts. Returns false if
-/// the count or the list of payments is not available.
-fn is_all_decided(snapshot: &Snapshot, signal: Signal, decided: &HashSet<&RecordId>) -> bool {
+/// Returns true if an operator has decided the outcome of every payment in this monitored count. Returns false if the
+/// count or the list of payments is not available.
+fn has_decision_for_every_payment(
+    snapshot: &Snapshot,
+    signal: Signal,
+    decided: &HashSet<&RecordId>,
+) -> bool {
     let list = match signal {
         Signal::Stuck => &snapshot.stuck,
         Signal::Unknown | Signal::Pending => &snapshot.unknown,
@@ -82,49 +86,62 @@ fn is_all_decided(snapshot: &Snapshot, signal: Signal, decided: &HashSet<&Record
     u64::try_from(covered).is_ok_and(|covered| covered >= count)
 }
 
-fn warning(snapshot: &Snapshot) -> Option<Alarm> {
-    let waiting = waiting_for_service(snapshot)?;
+fn waiting_for_service_alarm(snapshot: &Snapshot) -> Option<Alarm> {
+    let waiting = pending_resume_decisions(snapshot)?;
     let first_expiry = waiting.iter().map(|decision| decision.not_after).min()?;
     let next = format!(
         "Have your service carry out the decisions in tab 8. The first expires at {}.",
-        time::clock(first_expiry)
+        time::format_time_of_day(first_expiry)
     );
     Some(Alarm {
         consequence: "The outcome is known, but your tables do not show it yet.".to_owned(),
         money: waiting.iter().filter_map(|one| one.money.clone()).collect(),
         since: waiting.iter().map(|decision| decision.at).min(),
-        ..Alarm::new(KEY, Level::Caution, counted(&waiting), next)
+        ..Alarm::new(
+            WAITING_FOR_SERVICE_ALARM_KEY,
+            Level::Caution,
+            payments_awaiting_service_text(&waiting),
+            next,
+        )
     })
 }
 
-fn counted(waiting: &[&ResumeRequest]) -> String {
+fn payments_awaiting_service_text(waiting: &[&ResumeRequest]) -> String {
     match waiting.len() {
         1 => format!("1 payment {WAITING_FOR_SERVICE}"),
-        MOST_DECISIONS.. => format!("{MOST_DECISIONS}+ payments {WAITING_FOR_SERVICE}"),
+        MAX_DECISIONS_PER_POLL.. => {
+            format!("{MAX_DECISIONS_PER_POLL}+ payments {WAITING_FOR_SERVICE}")
+        }
         several => format!("{several} payments {WAITING_FOR_SERVICE}"),
     }
 }
 
 /// Returns a remark, without a full stop, on how many decided payments are waiting for the payment
 /// service. Returns `None` if the first alarm already says so.
-pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
+pub fn waiting_for_service_remark(
+    snapshot: &Snapshot,
+    assessment: &AlarmAssessment,
+) -> Option<String> {
     if assessment
-        .shown()
+        .alarms_to_show()
         .first()
         .is_some_and(|first| first.is_waiting_for_service())
     {
         return None;
     }
-    let waiting = waiting_for_service(snapshot)?;
+    let waiting = pending_resume_decisions(snapshot)?;
     let oldest = waiting.iter().map(|decision| decision.at).min()?;
     let age = time::format_duration(time::age(oldest, snapshot.db_now));
-    Some(format!("{} (oldest decision {age})", counted(&waiting)))
+    Some(format!(
+        "{} (oldest decision {age})",
+        payments_awaiting_service_text(&waiting)
+    ))
 }
 
 impl Alarm {
     /// Returns true if this alarm is about operators' decisions that the payment service has yet to
     /// carry out.
     pub fn is_waiting_for_service(&self) -> bool {
-        self.key == KEY
+        self.key == WAITING_FOR_SERVICE_ALARM_KEY
     }
 }

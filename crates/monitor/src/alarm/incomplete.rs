@@ -5,13 +5,13 @@
 
 use super::{Alarm, Level};
 use crate::snapshot::{Signal, SignalCount, Snapshot};
-use payments::money::{AtRisk, Count};
+use payments::money::{Count, MoneyAtRisk};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 
 /// Returns one alarm for each warning about incomplete data, and a single alarm for all failed
 /// queries, because queries often fail together.
-pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
+pub(super) fn incomplete_data_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms: Vec<Alarm> = snapshot
         .warnings
         .iter()
@@ -24,7 +24,7 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             )
         })
         .collect();
-    let unanswered = snapshot.unanswered();
+    let unanswered = snapshot.failed_queries();
     if let Some((what, why)) = unanswered.first() {
         let more = match unanswered.len().saturating_sub(1) {
             0 => String::new(),
@@ -43,7 +43,7 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
 
 /// Counts the listed stuck or unknown payments, as a fallback when the count query has failed.
 /// Returns `None` if the list is empty.
-pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount> {
+pub(super) fn count_listed_payments(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount> {
     let found: Vec<&Record> = match signal {
         Signal::Stuck => snapshot.stuck.value()?.iter().collect(),
         Signal::Unknown => {
@@ -68,7 +68,7 @@ pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount>
 /// Returns the total amount of all payments that are stuck or have an unknown outcome. A payment is
 /// often both, so if the database gave no total, the larger of the two sums is used as a lower
 /// bound.
-pub(super) fn at_risk(snapshot: &Snapshot) -> AtRisk {
+pub(super) fn money_at_risk(snapshot: &Snapshot) -> MoneyAtRisk {
     if let Some(at_risk) = &snapshot.at_risk {
         return at_risk.clone();
     }
@@ -76,11 +76,11 @@ pub(super) fn at_risk(snapshot: &Snapshot) -> AtRisk {
         let counted = snapshot
             .signal_count(signal)
             .cloned()
-            .or_else(|| listed(snapshot, signal));
+            .or_else(|| count_listed_payments(snapshot, signal));
         counted.map(|count| count.money).unwrap_or_default()
     };
-    AtRisk {
-        money: money(Signal::Stuck).at_least(&money(Signal::Unknown)),
-        ..AtRisk::default()
+    MoneyAtRisk {
+        money: money(Signal::Stuck).max_per_currency(&money(Signal::Unknown)),
+        ..MoneyAtRisk::default()
     }
 }

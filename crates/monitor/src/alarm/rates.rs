@@ -7,28 +7,28 @@
 
 use std::collections::BTreeMap;
 
-use super::{Alarm, Level, Normals};
-use crate::snapshot::{Offender, Snapshot};
+use super::{Alarm, AlarmThresholds, Level};
+use crate::snapshot::{RejectedClient, Snapshot};
 use payments::ids::Scope;
-use payments::rates::{Minute, Rates};
+use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::time::{Instant, Seconds};
 
-/// The time window in which spikes are detected. The Overview and Conflicts screens show the same
-/// five minutes.
-const WINDOW: Seconds = Seconds(300);
+/// The time window in which spikes of HTTP 409 and 422 responses are detected. The Overview and Conflicts screens show
+/// the same five minutes.
+const SPIKE_WINDOW: Seconds = Seconds(300);
 /// The minimum number of 409 or 422 responses for a spike, however large their share is.
-const FEWEST_RESPONSES: u64 = 10;
+const MIN_SPIKE_RESPONSES: u64 = 10;
 /// The smallest share of all responses that counts as a spike, in tenths of a percent.
-const SMALLEST_SHARE: u64 = 50;
+const MIN_SPIKE_SHARE_PER_MILLE: u64 = 50;
 /// The factor by which the share of errors must have grown since the previous hour to count as a
 /// spike.
-const RISE_FACTOR: u64 = 3;
+const SPIKE_RISE_FACTOR: u64 = 3;
 /// The minimum number of responses that the previous hour needs to serve as a baseline.
-const FEWEST_TO_COMPARE: u64 = 100;
+const MIN_BASELINE_RESPONSES: u64 = 100;
 /// The number of 422 responses for a single idempotency key that raises an alarm.
-const REFUSALS_OF_ONE_KEY: u64 = 5;
+const SINGLE_KEY_422_THRESHOLD: u64 = 5;
 
-/// The reason why a count of responses is a spike.
+/// The reason why a number of HTTP 409 or 422 responses counts as a spike.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum SpikeReason {
     /// The share of errors exceeds the threshold from `[normal]`. The value is that threshold, in
@@ -44,17 +44,20 @@ enum SpikeReason {
 }
 
 /// Detects a spike of 422 responses, which mean that a key was reused with a different payload.
-pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm> {
+pub(super) fn payload_mismatch_alarm(
+    snapshot: &Snapshot,
+    normals: &AlarmThresholds,
+) -> Option<Alarm> {
     let rates = snapshot.rates.value()?;
-    let (now, pick) = (snapshot.db_now, |minute: Minute| minute.mismatch);
+    let (now, pick) = (snapshot.db_now, |minute: ResponseCounts| minute.mismatch);
     let why = match normals.get("422") {
-        Some(normal) => above_normal(rates, now, pick, *normal),
-        None => rise_in_hour(rates, now, pick)
-            .or_else(|| one_client(rates, now, snapshot.offenders.value()?)),
+        Some(normal) => spike_above_threshold(rates, now, pick, *normal),
+        None => spike_versus_previous_hour(rates, now, pick)
+            .or_else(|| spike_from_one_client(rates, now, snapshot.offenders.value()?)),
     }?;
     let next = "Tab 4 shows the client. Ask its team to use a new key for each payment. If rule I15 is \
      violated too, the fault is in the service.";
-    Some(alarm(
+    Some(build_spike_alarm(
         "422",
         "requests refused because their key was reused with another payload",
         rates,
@@ -67,17 +70,20 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
 
 /// Detects a spike of 409 responses, which mean that an earlier request with the same idempotency
 /// key is still in progress.
-pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator<Item = Alarm> {
+pub(super) fn key_conflict_alarms(
+    snapshot: &Snapshot,
+    normals: &AlarmThresholds,
+) -> impl Iterator<Item = Alarm> {
     let now = snapshot.db_now;
     let found = snapshot.rates.value().and_then(|rates| {
-        let pick = |minute: Minute| minute.conflict;
+        let pick = |minute: ResponseCounts| minute.conflict;
         let why = match normals.get("409") {
-            Some(normal) => above_normal(rates, now, pick, *normal),
-            None => rise_in_hour(rates, now, pick),
+            Some(normal) => spike_above_threshold(rates, now, pick, *normal),
+            None => spike_versus_previous_hour(rates, now, pick),
         }?;
         let next = "Tab 4 shows which clients retry which keys. Do not touch records whose lease is \
          still active.";
-        Some(alarm(
+        Some(build_spike_alarm(
             "409",
             "requests refused because their key is still in use",
             rates,
@@ -90,34 +96,45 @@ pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator
     found.into_iter()
 }
 
-fn above_normal(
-    rates: &Rates,
+fn spike_above_threshold(
+    rates: &ResponseCountsPerMinute,
     now: Instant,
-    pick: fn(Minute) -> u64,
+    pick: fn(ResponseCounts) -> u64,
     normal: u64,
 ) -> Option<SpikeReason> {
-    let sum = rates.over(WINDOW, now);
-    (pick(sum) >= FEWEST_RESPONSES && sum.share(pick(sum))? > normal)
+    let sum = rates.sum_within_window(SPIKE_WINDOW, now);
+    (pick(sum) >= MIN_SPIKE_RESPONSES && sum.per_mille_of_requests(pick(sum))? > normal)
         .then_some(SpikeReason::AboveNormal(normal))
 }
 
-fn rise_in_hour(rates: &Rates, now: Instant, pick: fn(Minute) -> u64) -> Option<SpikeReason> {
-    let (sum, earlier) = (rates.over(WINDOW, now), rates.before(WINDOW, now));
-    if earlier.requests < FEWEST_TO_COMPARE || !is_significant(sum, pick) {
+fn spike_versus_previous_hour(
+    rates: &ResponseCountsPerMinute,
+    now: Instant,
+    pick: fn(ResponseCounts) -> u64,
+) -> Option<SpikeReason> {
+    let (sum, earlier) = (
+        rates.sum_within_window(SPIKE_WINDOW, now),
+        rates.sum_before_window(SPIKE_WINDOW, now),
+    );
+    if earlier.requests < MIN_BASELINE_RESPONSES || !exceeds_spike_minimums(sum, pick) {
         return None;
     }
-    let before = earlier.share(pick(earlier))?;
-    (sum.share(pick(sum))? >= before.saturating_mul(RISE_FACTOR))
+    let before = earlier.per_mille_of_requests(pick(earlier))?;
+    (sum.per_mille_of_requests(pick(sum))? >= before.saturating_mul(SPIKE_RISE_FACTOR))
         .then_some(SpikeReason::Rose(before))
 }
 
-fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<SpikeReason> {
-    let sum = rates.over(WINDOW, now);
+fn spike_from_one_client(
+    rates: &ResponseCountsPerMinute,
+    now: Instant,
+    offenders: &[RejectedClient],
+) -> Option<SpikeReason> {
+    let sum = rates.sum_within_window(SPIKE_WINDOW, now);
     let worst = offenders
         .iter()
         .filter(|one| one.key.is_some())
         .max_by_key(|one| one.mismatches)?;
-    if worst.mismatches >= REFUSALS_OF_ONE_KEY && sum.mismatch >= REFUSALS_OF_ONE_KEY {
+    if worst.mismatches >= SINGLE_KEY_422_THRESHOLD && sum.mismatch >= SINGLE_KEY_422_THRESHOLD {
         return Some(SpikeReason::OneKey(worst.scope.clone()));
     }
     let mut clients: BTreeMap<&Scope, u64> = BTreeMap::new();
@@ -127,36 +144,41 @@ fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Spi
     }
     let all = clients.values().copied().fold(0, u64::saturating_add);
     let (client, count) = clients.into_iter().max_by_key(|(_, count)| *count)?;
-    (is_significant(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
+    (exceeds_spike_minimums(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
         .then(|| SpikeReason::OneClient(client.clone()))
 }
 
 /// Returns true if both the number of errors and their share of all responses are high enough for
 /// an alarm.
-fn is_significant(sum: Minute, pick: fn(Minute) -> u64) -> bool {
-    pick(sum) >= FEWEST_RESPONSES
+fn exceeds_spike_minimums(sum: ResponseCounts, pick: fn(ResponseCounts) -> u64) -> bool {
+    pick(sum) >= MIN_SPIKE_RESPONSES
         && sum
-            .share(pick(sum))
-            .is_some_and(|share| share >= SMALLEST_SHARE)
+            .per_mille_of_requests(pick(sum))
+            .is_some_and(|share| share >= MIN_SPIKE_SHARE_PER_MILLE)
 }
 
-fn alarm(
+fn build_spike_alarm(
     code: &str,
     summary: &str,
-    rates: &Rates,
+    rates: &ResponseCountsPerMinute,
     now: Instant,
-    pick: fn(Minute) -> u64,
+    pick: fn(ResponseCounts) -> u64,
     why: &SpikeReason,
     next: &str,
 ) -> Alarm {
-    let sum = rates.over(WINDOW, now);
+    let sum = rates.sum_within_window(SPIKE_WINDOW, now);
     let count = pick(sum);
     let share = sum
-        .share(count)
-        .map_or_else(|| "share not known".to_owned(), percent);
+        .per_mille_of_requests(count)
+        .map_or_else(|| "share not known".to_owned(), format_tenths_as_percent);
     let why = match why {
-        SpikeReason::AboveNormal(normal) => format!("normal is under {}", percent(*normal)),
-        SpikeReason::Rose(before) => format!("it was {} in the hour before", percent(*before)),
+        SpikeReason::AboveNormal(normal) => {
+            format!("normal is under {}", format_tenths_as_percent(*normal))
+        }
+        SpikeReason::Rose(before) => format!(
+            "it was {} in the hour before",
+            format_tenths_as_percent(*before)
+        ),
         SpikeReason::OneKey(client) => format!("most are for one key of {client}"),
         SpikeReason::OneClient(client) => format!("most are from {client}"),
     };
@@ -166,7 +188,9 @@ fn alarm(
         .rev()
         .skip_while(|(_, minute)| pick(*minute) == 0);
     let since = recent
-        .take_while(|(_, minute)| minute.share(pick(*minute)) >= Some(SMALLEST_SHARE))
+        .take_while(|(_, minute)| {
+            minute.per_mille_of_requests(pick(*minute)) >= Some(MIN_SPIKE_SHARE_PER_MILLE)
+        })
         .last()
         .map(|(at, _)| at);
     Alarm {
@@ -181,7 +205,7 @@ fn alarm(
     }
 }
 
-fn percent(tenths: u64) -> String {
+fn format_tenths_as_percent(tenths: u64) -> String {
     format!("{}.{}%", tenths / 10, tenths % 10)
 }
 
@@ -198,23 +222,23 @@ mod tests {
 
     /// Builds response rates from two `(requests, errors)` pairs: one for the last minute, and one
     /// for a minute half an hour ago.
-    fn rates(last: (u64, u64), earlier: (u64, u64)) -> Rates {
-        let mut rates = Rates::default();
+    fn rates(last: (u64, u64), earlier: (u64, u64)) -> ResponseCountsPerMinute {
+        let mut rates = ResponseCountsPerMinute::default();
         for ((requests, mismatch), ago) in [(last, 60), (earlier, 1800)] {
-            let counts = Minute {
+            let counts = ResponseCounts {
                 requests,
                 mismatch,
                 conflict: mismatch,
-                ..Minute::default()
+                ..ResponseCounts::default()
             };
             rates.add(Seconds(ago).before(now()), counts, now());
         }
         rates
     }
 
-    fn offender(scope: &str, key: &str, mismatches: u64) -> Offender {
+    fn offender(scope: &str, key: &str, mismatches: u64) -> RejectedClient {
         let (scope, key) = (Scope::new(scope), Some(Key::new(key)));
-        Offender {
+        RejectedClient {
             scope,
             route: "/payments".into(),
             key,
@@ -226,17 +250,17 @@ mod tests {
 
     #[test]
     fn a_normal_that_is_given_decides() {
-        let pick = |minute: Minute| minute.mismatch;
+        let pick = |minute: ResponseCounts| minute.mismatch;
         assert_eq!(
-            above_normal(&rates((400, 40), (0, 0)), now(), pick, 50),
+            spike_above_threshold(&rates((400, 40), (0, 0)), now(), pick, 50),
             Some(SpikeReason::AboveNormal(50))
         );
         assert_eq!(
-            above_normal(&rates((400, 40), (0, 0)), now(), pick, 100),
+            spike_above_threshold(&rates((400, 40), (0, 0)), now(), pick, 100),
             None
         );
         assert_eq!(
-            above_normal(&rates((12, 9), (0, 0)), now(), pick, 2),
+            spike_above_threshold(&rates((12, 9), (0, 0)), now(), pick, 2),
             None,
             "too few to be a spike"
         );
@@ -244,23 +268,23 @@ mod tests {
 
     #[test]
     fn a_rise_needs_an_hour_to_compare_with() {
-        let pick = |minute: Minute| minute.conflict;
+        let pick = |minute: ResponseCounts| minute.conflict;
         assert_eq!(
-            rise_in_hour(&rates((400, 40), (400, 4)), now(), pick),
+            spike_versus_previous_hour(&rates((400, 40), (400, 4)), now(), pick),
             Some(SpikeReason::Rose(10))
         );
         assert_eq!(
-            rise_in_hour(&rates((400, 40), (400, 20)), now(), pick),
+            spike_versus_previous_hour(&rates((400, 40), (400, 20)), now(), pick),
             None,
             "it is always like that here"
         );
         assert_eq!(
-            rise_in_hour(&rates((400, 40), (50, 0)), now(), pick),
+            spike_versus_previous_hour(&rates((400, 40), (50, 0)), now(), pick),
             None,
             "nothing to compare with is no rise"
         );
         assert_eq!(
-            rise_in_hour(&rates((4000, 40), (400, 0)), now(), pick),
+            spike_versus_previous_hour(&rates((4000, 40), (400, 0)), now(), pick),
             None,
             "one in a hundred wakes nobody"
         );
@@ -272,17 +296,17 @@ mod tests {
             offender("shop-eu", "A", 1),
             offender("partner-fit", "SESSION", 8),
         ];
-        let found = one_client(&rates((4000, 9), (0, 0)), now(), &one_key);
+        let found = spike_from_one_client(&rates((4000, 9), (0, 0)), now(), &one_key);
         assert_eq!(found, Some(SpikeReason::OneKey(Scope::new("partner-fit"))));
-        let ordinary: Vec<Offender> = (0..40)
+        let ordinary: Vec<RejectedClient> = (0..40)
             .map(|n| offender("partner-fit", &n.to_string(), 1))
             .collect();
         assert_eq!(
-            one_client(&rates((2000, 40), (0, 0)), now(), &ordinary),
+            spike_from_one_client(&rates((2000, 40), (0, 0)), now(), &ordinary),
             None,
             "two in a hundred is an ordinary day"
         );
-        let found = one_client(&rates((400, 40), (0, 0)), now(), &ordinary);
+        let found = spike_from_one_client(&rates((400, 40), (0, 0)), now(), &ordinary);
         assert_eq!(
             found,
             Some(SpikeReason::OneClient(Scope::new("partner-fit")))

@@ -6,11 +6,11 @@ use crate::snapshot::Snapshot;
 use payments::money::Totals;
 use payments::settlement::{Break, BreakKind};
 
-const KEY: &str = "settlement";
+const SETTLEMENT_ALARM_KEY: &str = "settlement";
 
 /// Returns the alarm for open settlement breaks, if there are any. It is critical if a charge has
 /// no payment row, and otherwise a caution, because timing or fees can explain other breaks.
-pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
+pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     let all = snapshot.reconciliation.value()?;
     let open = &all.breaks;
     let since = open
@@ -25,7 +25,7 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
     };
     let what = match open.len() {
         1 => "1 settlement break is open".to_owned(),
-        _ => format!("{} settlement breaks are open", all.count()),
+        _ => format!("{} settlement breaks are open", all.break_count_label()),
     };
     let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
     let money = |one: &Break| one.theirs.clone().or_else(|| one.ours.clone());
@@ -39,7 +39,7 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
         consequence,
         money,
         since: Some(since),
-        ..Alarm::new(KEY, level, what, next)
+        ..Alarm::new(SETTLEMENT_ALARM_KEY, level, what, next)
     })
 }
 
@@ -47,6 +47,6 @@ impl Alarm {
     /// Returns true if this alarm is about differences between the settlement reports and the
     /// database.
     pub fn is_settlement(&self) -> bool {
-        self.key == KEY
+        self.key == SETTLEMENT_ALARM_KEY
     }
 }

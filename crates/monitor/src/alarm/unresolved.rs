@@ -4,38 +4,45 @@
 use super::{Alarm, Level, incomplete};
 use crate::cause::DAY;
 use crate::snapshot::{Signal, Snapshot};
-use payments::money::{AtRisk, Count};
+use payments::money::{Count, MoneyAtRisk};
 use payments::time::{Instant, Seconds};
 
 /// The time window that is searched for 409 responses. Spike detection uses the same window.
-const WINDOW: Seconds = Seconds(300);
+const CONFLICT_SEARCH_WINDOW: Seconds = Seconds(300);
 
-/// The end of the summary if no idempotency record is stuck.
-pub const UNKNOWN_OUTCOME: &str = "with unknown outcome";
+/// The end of the alarm's summary if no idempotency record is stuck.
+pub const UNKNOWN_OUTCOME_SUFFIX: &str = "with unknown outcome";
 
-/// The first sentence of the consequence, as long as the provider has not been asked.
-pub const MAY_BE_CHARGED: &str = "Customers may have been charged.";
+/// The first sentence of the alarm's consequence text, as long as the provider has not been asked.
+pub const MAY_BE_CHARGED_WARNING: &str = "Customers may have been charged.";
 
 /// Merges the alarms about stuck payments and about unknown outcomes into one. Returns `None` if
 /// neither was raised.
-pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> Option<Alarm> {
+pub(super) fn unresolved_payments_alarm(
+    snapshot: &Snapshot,
+    alarms: &[Alarm],
+    at_risk: &MoneyAtRisk,
+) -> Option<Alarm> {
     let of = |signal| alarms.iter().find(|alarm| alarm.signal == Some(signal));
     let (stuck, unknown) = (of(Signal::Stuck), of(Signal::Unknown));
     let first = stuck.or(unknown)?;
     let (stuck_count, unknown_count) = (
-        counted(snapshot, Signal::Stuck),
-        counted(snapshot, Signal::Unknown),
+        signal_count_and_source(snapshot, Signal::Stuck),
+        signal_count_and_source(snapshot, Signal::Unknown),
     );
-    let (n, state) = match (stuck_count.0.least(), unknown_count.0.least()) {
-        (_, 0) => (format_count(stuck_count), "stuck"),
-        (0, _) => (format_count(unknown_count), UNKNOWN_OUTCOME),
+    let (n, state) = match (stuck_count.0.lower_bound(), unknown_count.0.lower_bound()) {
+        (_, 0) => (format_count_or_lower_bound(stuck_count), "stuck"),
+        (0, _) => (
+            format_count_or_lower_bound(unknown_count),
+            UNKNOWN_OUTCOME_SUFFIX,
+        ),
         (stuck, unknown) => {
             let most = stuck.max(unknown);
-            let n = match at_risk.count.filter(|all| all.least() >= most) {
+            let n = match at_risk.count.filter(|all| all.lower_bound() >= most) {
                 Some(all) => all.to_string(),
                 None => format!("{most}+"),
             };
-            let all_stuck = at_risk.count.is_some_and(|all| all.least() == stuck);
+            let all_stuck = at_risk.count.is_some_and(|all| all.lower_bound() == stuck);
             (
                 n,
                 if all_stuck {
@@ -52,10 +59,12 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
         "payment"
     };
     let s = if n == "1" { "" } else { "s" };
-    let refused = snapshot
-        .rates
-        .value()
-        .is_some_and(|rates| rates.over(WINDOW, snapshot.db_now).conflict > 0);
+    let refused = snapshot.rates.value().is_some_and(|rates| {
+        rates
+            .sum_within_window(CONFLICT_SEARCH_WINDOW, snapshot.db_now)
+            .conflict
+            > 0
+    });
     let retries = if refused && stuck.is_some() {
         " Retries get 409."
     } else {
@@ -66,14 +75,17 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
         .flatten()
         .filter_map(|alarm| alarm.since)
         .min();
-    let (day, today) = (DAY.before(snapshot.db_now), incident_start(snapshot));
+    let (day, today) = (
+        DAY.before(snapshot.db_now),
+        estimate_incident_start(snapshot),
+    );
     let older = if today.is_some() && oldest.is_some_and(|at| at <= day) {
         " Some are older than a day."
     } else {
         ""
     };
     Some(Alarm {
-        consequence: format!("{MAY_BE_CHARGED}{retries}{older}"),
+        consequence: format!("{MAY_BE_CHARGED_WARNING}{retries}{older}"),
         money: at_risk.money.clone(),
         since: today.or(oldest),
         signal: first.signal,
@@ -88,7 +100,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
 
 /// Estimates when the incident began, as the creation time of the oldest unresolved record of the
 /// last 24 hours. Older records are ignored.
-fn incident_start(snapshot: &Snapshot) -> Option<Instant> {
+fn estimate_incident_start(snapshot: &Snapshot) -> Option<Instant> {
     let day = DAY.before(snapshot.db_now);
     let listed = snapshot
         .stuck
@@ -104,24 +116,25 @@ fn incident_start(snapshot: &Snapshot) -> Option<Instant> {
 
 /// The origin of a number: an exact count, or the length of a list, which is only a lower bound.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
+enum CountSource {
     Count,
     List,
 }
 
-fn counted(snapshot: &Snapshot, signal: Signal) -> (Count, Source) {
+fn signal_count_and_source(snapshot: &Snapshot, signal: Signal) -> (Count, CountSource) {
     match snapshot.signal_count(signal) {
-        Some(counted) => (counted.count, Source::Count),
+        Some(counted) => (counted.count, CountSource::Count),
         None => (
-            incomplete::listed(snapshot, signal).map_or(Count::Exactly(0), |counted| counted.count),
-            Source::List,
+            incomplete::count_listed_payments(snapshot, signal)
+                .map_or(Count::Exactly(0), |counted| counted.count),
+            CountSource::List,
         ),
     }
 }
 
-fn format_count((count, source): (Count, Source)) -> String {
+fn format_count_or_lower_bound((count, source): (Count, CountSource)) -> String {
     match source {
-        Source::Count => count.to_string(),
-        Source::List => format!("{count}+"),
+        CountSource::Count => count.to_string(),
+        CountSource::List => format!("{count}+"),
     }
 }

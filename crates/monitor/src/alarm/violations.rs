@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
-use payments::live::is_live_rule;
+use payments::live::is_live_reconciliation_rule;
 use payments::money::Totals;
-use payments::rule::{Breach, RuleReport, RuleState, Severity};
+use payments::rule::{RuleReport, RuleState, RuleViolation, Severity};
 
 /// The alarm texts of the built-in rules. Each row has the rule's id, the text for one violation, the
 /// text for several, and the words after the sum of money. Custom rules use their own description.
 #[rustfmt::skip]
-const WORDING: &[(&str, &str, &str, &str)] = &[
+const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("I1", "order was paid more than once", "orders were paid more than once", "too much"),
     ("I2", "finished request has no stored response", "finished requests have no stored response", ""),
     ("I3", "payment and its record disagree", "payments and their records disagree", ""),
@@ -39,7 +39,7 @@ const WORDING: &[(&str, &str, &str, &str)] = &[
     ("P6", "hold on a placed order expires within a day", "holds on placed orders expire within a day", ""),
 ];
 
-pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
+pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms = Vec::new();
     let mut unchecked = Vec::new();
     for report in &snapshot.rules {
@@ -55,7 +55,10 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                 let (what, consequence) = describe_violations(report, &snapshot.rules);
                 let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
-                let (money, since) = (money_affected(report, &snapshot.rules), Some(*since));
+                let (money, since) = (
+                    money_affected_by_violations(report, &snapshot.rules),
+                    Some(*since),
+                );
                 alarms.push(Alarm {
                     consequence,
                     money,
@@ -74,7 +77,10 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             format!(" and {more} more")
         };
         let why = why.trim_end_matches('.');
-        let what = if unchecked.iter().all(|(id, _)| is_live_rule(id)) {
+        let what = if unchecked
+            .iter()
+            .all(|(id, _)| is_live_reconciliation_rule(id))
+        {
             format!("Live reconciliation NOT KNOWN: {why}")
         } else {
             format!("Rule {id}{others} NOT KNOWN: {why}")
@@ -89,33 +95,38 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     alarms
 }
 
-/// Returns a rule's violations without those of I1 that may not be double charges, because the
-/// provider has no matching charge for one of the order's paid rows.
-fn uncontested<'r>(report: &'r RuleReport, all: &[RuleReport]) -> Vec<&'r Breach> {
+/// Returns a rule's violations. For rule I1 (an order was paid more than once), it leaves out an order if the provider
+/// has no matching charge for one of its paid rows, because that may not be a double charge.
+fn violations_not_contradicted<'r>(
+    report: &'r RuleReport,
+    all: &[RuleReport],
+) -> Vec<&'r RuleViolation> {
     let contested: BTreeSet<_> = all
         .iter()
         .filter(|other| report.rule.id == "I1" && matches!(other.rule.id.as_str(), "P3" | "P5"))
-        .flat_map(RuleReport::breaches)
+        .flat_map(RuleReport::violations)
         .filter_map(|breach| breach.order.as_ref())
         .collect();
-    let stands = |breach: &&Breach| {
+    let stands = |breach: &&RuleViolation| {
         breach
             .order
             .as_ref()
             .is_none_or(|order| !contested.contains(order))
     };
-    report.breaches().iter().filter(stands).collect()
+    report.violations().iter().filter(stands).collect()
 }
 
-fn money_affected(report: &RuleReport, all: &[RuleReport]) -> Totals {
-    let breaches = uncontested(report, all).into_iter();
+fn money_affected_by_violations(report: &RuleReport, all: &[RuleReport]) -> Totals {
+    let breaches = violations_not_contradicted(report, all).into_iter();
     breaches.filter_map(|breach| breach.money.clone()).collect()
 }
 
 /// Returns a summary of a rule's violations, and a sentence about the money affected.
 pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, String) {
-    let count = report.count();
-    let Some((_, one, several, money)) = WORDING.iter().find(|(id, ..)| *id == report.rule.id)
+    let count = report.violation_count_label();
+    let Some((_, one, several, money)) = BUILT_IN_RULE_ALARM_TEXTS
+        .iter()
+        .find(|(id, ..)| *id == report.rule.id)
     else {
         let s = if count == "1" { "" } else { "s" };
         let unclear = if report.rule.severity == Severity::Unclear {
@@ -128,7 +139,7 @@ pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, 
             format!("The rule: {}", report.rule.sentence),
         );
     };
-    if uncontested(report, all).len() < report.breaches().len() {
+    if violations_not_contradicted(report, all).len() < report.violations().len() {
         let orders = if count == "1" {
             "order has"
         } else {
@@ -141,7 +152,7 @@ pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, 
         );
     }
     let what = format!("{count} {}", if count == "1" { one } else { several });
-    let total = report.money();
+    let total = report.total_violation_amount();
     // The amount is a lower bound, because only one payment is listed for an order that was paid
     // three times.
     let consequence = if money.is_empty() || total.is_empty() {

@@ -4,11 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::template::{Part, Placeholder, Template, Values};
+use super::template::{Placeholder, PlaceholderValues, Template, TemplatePart};
 use crate::time::{self, Seconds};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CommandTemplate {
+pub struct FinishCommandTemplate {
     /// The program has no placeholder, so no row can choose it.
     pub program: String,
     pub arguments: Vec<Template>,
@@ -24,7 +24,7 @@ pub struct CommandLine {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotRunnable {
+pub enum CommandNotRunnable {
     #[error("the value of {{{0}}} is not known for this payment")]
     MissingValue(Placeholder),
     #[error(
@@ -34,30 +34,35 @@ pub enum NotRunnable {
     LooksLikeOption(Placeholder),
 }
 
-/// The result of running the command.
+/// The result of running the team's `[finish]` command, which finishes a payment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CommandEnd {
+pub enum FinishCommandOutcome {
     Succeeded,
     Failed {
         /// The exit status or the signal, such as `exit status 3`.
         status: String,
-        /// The last line that it printed, with credentials masked.
+        /// The last line that the command printed, with credentials masked.
         last_line: Option<String>,
     },
     NotStarted(String),
-    /// It was killed at its time limit, and may have done its work.
+    /// The command was killed at its time limit, and may have done its work.
     TimedOut(Seconds),
-    /// It was killed because unstuck was asked to stop, and may have done its work.
+    /// The command was killed because unstuck was asked to stop. It may have done its work.
     Interrupted,
 }
 
-impl CommandTemplate {
-    pub(super) fn fill(&self, values: Values<'_>) -> Result<CommandLine, NotRunnable> {
+impl FinishCommandTemplate {
+    pub(super) fn fill_placeholders(
+        &self,
+        values: PlaceholderValues<'_>,
+    ) -> Result<CommandLine, CommandNotRunnable> {
         let argument = |template: &Template| {
-            let text = template.fill(values).map_err(NotRunnable::MissingValue)?;
+            let text = template
+                .fill_placeholders(values)
+                .map_err(CommandNotRunnable::MissingValue)?;
             match template.0.first() {
-                Some(Part::Value(name)) if text.starts_with('-') => {
-                    Err(NotRunnable::LooksLikeOption(name.clone()))
+                Some(TemplatePart::Value(name)) if text.starts_with('-') => {
+                    Err(CommandNotRunnable::LooksLikeOption(name.clone()))
                 }
                 Some(_) | None => Ok(text),
             }
@@ -75,12 +80,12 @@ impl CommandTemplate {
 impl fmt::Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let words = std::iter::once(&self.program).chain(&self.arguments);
-        let quoted: Vec<String> = words.map(|word| quote(word)).collect();
+        let quoted: Vec<String> = words.map(|word| shell_quote_word(word)).collect();
         f.write_str(&quoted.join(" "))
     }
 }
 
-fn quote(word: &str) -> String {
+fn shell_quote_word(word: &str) -> String {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
@@ -89,7 +94,7 @@ fn quote(word: &str) -> String {
     }
 }
 
-impl CommandEnd {
+impl FinishCommandOutcome {
     /// Returns the `result` that is stored in the audit log.
     pub fn as_str(&self) -> &'static str {
         match self {
@@ -100,7 +105,7 @@ impl CommandEnd {
     }
 }
 
-impl fmt::Display for CommandEnd {
+impl fmt::Display for FinishCommandOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Succeeded => f.write_str("the command ended with exit status 0"),

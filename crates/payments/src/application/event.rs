@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 use crate::ids::ProviderRef;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChargeEvent {
+pub struct ResendableWebhookEvent {
     /// The provider's type of the event, such as `charge.succeeded`.
     pub kind: String,
-    pub id: EventId,
+    pub id: WebhookEventIdLookup,
     /// The adapter's instructions for sending an event again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub how: Option<String>,
@@ -16,7 +16,7 @@ pub struct ChargeEvent {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum EventId {
+pub enum WebhookEventIdLookup {
     Found(String),
     /// The events that were read do not include it.
     NotListed,
@@ -26,33 +26,38 @@ pub enum EventId {
     NotKnown,
 }
 
-impl ChargeEvent {
-    pub(super) fn not_searched(kind: &str) -> Self {
+impl ResendableWebhookEvent {
+    pub(super) fn with_unknown_id(kind: &str) -> Self {
         Self {
             kind: kind.to_owned(),
-            id: EventId::NotKnown,
+            id: WebhookEventIdLookup::NotKnown,
             how: None,
         }
     }
 
     pub fn found_id(&self) -> Option<&str> {
         match &self.id {
-            EventId::Found(id) => Some(id),
-            EventId::NotListed | EventId::Forbidden | EventId::NotKnown => None,
+            WebhookEventIdLookup::Found(id) => Some(id),
+            WebhookEventIdLookup::NotListed
+            | WebhookEventIdLookup::Forbidden
+            | WebhookEventIdLookup::NotKnown => None,
         }
     }
 
-    /// The text that follows the verb "send".
-    pub(super) fn resend_text(&self, charge: &ProviderRef) -> String {
+    /// Returns the text that names the event to resend and says how to resend it. The caller puts the verb "send"
+    /// before it.
+    pub(super) fn resend_instructions(&self, charge: &ProviderRef) -> String {
         let kind = &self.kind;
         let unnamed = |note: &str| format!("the {kind} event of {charge} again.{note}");
         let text = match &self.id {
-            EventId::Found(id) => format!("event {id} ({kind}) again."),
-            EventId::NotListed => unnamed(" Its id was not found; the event may be too old."),
-            EventId::Forbidden => {
+            WebhookEventIdLookup::Found(id) => format!("event {id} ({kind}) again."),
+            WebhookEventIdLookup::NotListed => {
+                unnamed(" Its id was not found; the event may be too old.")
+            }
+            WebhookEventIdLookup::Forbidden => {
                 unnamed(" To see the event's id, give the API key permission to read events.")
             }
-            EventId::NotKnown => unnamed(""),
+            WebhookEventIdLookup::NotKnown => unnamed(""),
         };
         match &self.how {
             Some(how) => format!("{text} {how}"),

@@ -9,11 +9,11 @@ use crate::evidence::Observed;
 use crate::record::RecordDetail;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Template(pub Vec<Part>);
+pub struct Template(pub Vec<TemplatePart>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Part {
+pub enum TemplatePart {
     Text(String),
     Value(Placeholder),
 }
@@ -35,7 +35,7 @@ pub enum Placeholder {
     Column(String),
 }
 
-const NAMED: &[(&str, Placeholder)] = &[
+const PLACEHOLDERS_BY_NAME: &[(&str, Placeholder)] = &[
     ("ref", Placeholder::Ref),
     ("event", Placeholder::Event),
     ("payment", Placeholder::Payment),
@@ -48,14 +48,14 @@ const NAMED: &[(&str, Placeholder)] = &[
     ("key", Placeholder::Key),
 ];
 
-const COLUMN_PREFIX: &str = "payment.";
+const COLUMN_PLACEHOLDER_PREFIX: &str = "payment.";
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{{{0}}} is not a valid placeholder here. Use one of {names} or payment.COLUMN", names = names())]
+#[error("{{{0}}} is not a valid placeholder here. Use one of {names} or payment.COLUMN", names = placeholder_names())]
 pub struct UnknownPlaceholder(String);
 
-fn names() -> String {
-    let names: Vec<&str> = NAMED.iter().map(|(name, _)| *name).collect();
+fn placeholder_names() -> String {
+    let names: Vec<&str> = PLACEHOLDERS_BY_NAME.iter().map(|(name, _)| *name).collect();
     names.join(", ")
 }
 
@@ -63,12 +63,14 @@ impl FromStr for Placeholder {
     type Err = UnknownPlaceholder;
 
     fn from_str(name: &str) -> Result<Self, UnknownPlaceholder> {
-        if let Some(column) = name.strip_prefix(COLUMN_PREFIX)
+        if let Some(column) = name.strip_prefix(COLUMN_PLACEHOLDER_PREFIX)
             && !column.is_empty()
         {
             return Ok(Self::Column(column.to_owned()));
         }
-        let known = NAMED.iter().find(|(known, _)| *known == name);
+        let known = PLACEHOLDERS_BY_NAME
+            .iter()
+            .find(|(known, _)| *known == name);
         known
             .map(|(_, placeholder)| placeholder.clone())
             .ok_or_else(|| UnknownPlaceholder(name.to_owned()))
@@ -78,21 +80,21 @@ impl FromStr for Placeholder {
 impl fmt::Display for Placeholder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Self::Column(column) = self {
-            return write!(f, "{COLUMN_PREFIX}{column}");
+            return write!(f, "{COLUMN_PLACEHOLDER_PREFIX}{column}");
         }
-        let known = NAMED.iter().find(|(_, known)| known == self);
+        let known = PLACEHOLDERS_BY_NAME.iter().find(|(_, known)| known == self);
         f.write_str(known.map_or("", |(name, _)| name))
     }
 }
 
-/// The source of the placeholders' values.
+/// The payment and the charge from which a template's placeholders get their values.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Values<'a> {
+pub(super) struct PlaceholderValues<'a> {
     pub detail: &'a RecordDetail,
     pub charge: &'a Observed,
 }
 
-impl Values<'_> {
+impl PlaceholderValues<'_> {
     fn get(self, placeholder: &Placeholder) -> Option<String> {
         let record = &self.detail.record;
         let facts = &self.detail.terms.step_facts;
@@ -104,7 +106,7 @@ impl Values<'_> {
             Placeholder::Payment => record.payment.as_ref()?.to_string(),
             Placeholder::Order => order()?,
             Placeholder::OrderCode => facts.order_code.clone()?,
-            Placeholder::AmountMajor => money.currency.exponent().map(|_| money.amount())?,
+            Placeholder::AmountMajor => money.currency.exponent().map(|_| money.format_amount())?,
             Placeholder::AmountMinor => money.minor.to_string(),
             Placeholder::Currency => money.currency.code().to_owned(),
             Placeholder::Scope => record.id.scope.to_string(),
@@ -116,37 +118,40 @@ impl Values<'_> {
 }
 
 impl Template {
-    /// The text itself, if it has no placeholder.
-    pub fn constant(&self) -> Option<&str> {
+    /// Returns the template's text, if the template has no placeholder.
+    pub fn as_literal_text(&self) -> Option<&str> {
         match self.0.as_slice() {
-            [Part::Text(text)] => Some(text),
+            [TemplatePart::Text(text)] => Some(text),
             _ => None,
         }
     }
 
-    pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn referenced_columns(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(|part| match part {
-            Part::Value(Placeholder::Column(column)) => Some(column.as_str()),
-            Part::Value(_) | Part::Text(_) => None,
+            TemplatePart::Value(Placeholder::Column(column)) => Some(column.as_str()),
+            TemplatePart::Value(_) | TemplatePart::Text(_) => None,
         })
     }
 
-    /// Fills in the text for a reader. A missing value is shown as such.
-    pub(super) fn show(&self, values: Values<'_>) -> String {
-        let shown = |part: &Part| match part {
-            Part::Text(text) => text.clone(),
-            Part::Value(name) => values
+    /// Fills in the placeholders for display. A placeholder without a value is shown as not known.
+    pub(super) fn fill_for_display(&self, values: PlaceholderValues<'_>) -> String {
+        let shown = |part: &TemplatePart| match part {
+            TemplatePart::Text(text) => text.clone(),
+            TemplatePart::Value(name) => values
                 .get(name)
                 .unwrap_or_else(|| format!("<{name} not known>")),
         };
         self.0.iter().map(shown).collect()
     }
 
-    /// Fills in the text, or returns the first placeholder without a value.
-    pub(super) fn fill(&self, values: Values<'_>) -> Result<String, Placeholder> {
-        let filled = |part: &Part| match part {
-            Part::Text(text) => Ok(text.clone()),
-            Part::Value(name) => values.get(name).ok_or_else(|| name.clone()),
+    /// Fills in the template's placeholders, or returns the first placeholder without a value.
+    pub(super) fn fill_placeholders(
+        &self,
+        values: PlaceholderValues<'_>,
+    ) -> Result<String, Placeholder> {
+        let filled = |part: &TemplatePart| match part {
+            TemplatePart::Text(text) => Ok(text.clone()),
+            TemplatePart::Value(name) => values.get(name).ok_or_else(|| name.clone()),
         };
         self.0.iter().map(filled).collect()
     }

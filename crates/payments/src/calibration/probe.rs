@@ -4,22 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strum::VariantArray as _;
 
-use super::{Calibration, CalibrationReport};
+use super::{Calibration, ProviderCalibrationReport};
 use crate::evidence::{Mode, Observed};
 use crate::ids::{
     Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId,
 };
-use crate::links::{LinkColumn, LinkFields, Links, learn_link, name_fits};
+use crate::links::{
+    ChargeLinkColumn, ChargeMetadataFields, Links, detect_field_holding_our_id,
+    is_plausible_id_field,
+};
 use crate::money::Money;
-use crate::query::{DEFAULT_SEND_WINDOW, Query, Window};
-use crate::spelling::{Spelling, same_order};
+use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, Query, Window};
+use crate::spelling::{OrderIdSimilarity, compare_order_ids};
 use crate::time::{Instant, Seconds};
 
-/// The number of paid rows to look up.
-pub const SAMPLES: usize = 5;
+/// The number of paid payment rows that are looked up at the provider to test that its look-ups work.
+pub const CALIBRATION_SAMPLE_SIZE: usize = 5;
 
 /// The margin by which a charge may fall outside its row's time range and still be listed by time.
-const CLOCK_MARGIN: Seconds = Seconds(300);
+const CHARGE_TIME_TOLERANCE: Seconds = Seconds(300);
 
 /// A payment that our database shows as paid.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,64 +40,67 @@ pub struct PaidRow {
     pub changed_at: Instant,
 }
 
-/// One charge that was read by its id.
+/// A charge that was read from the provider by its id, with the fields that may hold our ids.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Inspected {
+pub struct InspectedCharge {
     pub charge: Observed,
-    pub fields: LinkFields,
-    /// Those of the fields that are only on a wrapper, each with that wrapper's kind, such as `checkout session`.
+    pub fields: ChargeMetadataFields,
+    /// The fields for our ids that exist only on an object that wraps the charge, each with that object's kind, such as
+    /// `checkout session`.
     pub wrapper_fields: BTreeMap<String, String>,
-    /// The kind of object that the id named, unless it is the adapter's main one.
+    /// The kind of provider object that the id refers to, or `None` if it is the adapter's main kind of object.
     pub object: Option<String>,
-    /// The location at which it was taken, for a provider that lists each location apart.
+    /// The location at which the charge was taken, for a provider that lists each location separately.
     pub location: Option<String>,
 }
 
-/// The result of looking up one paid row.
+/// The result of looking up one payment at the provider that our database shows as paid.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
-    Found(Box<Inspected>),
-    /// The stored id is known, but the look-ups that would prove an absence do not return its charge.
-    FoundOnlyByStoredId(Box<Inspected>),
-    /// The row stores no id, and an ordinary look-up found a charge.
+pub enum PaidRowLookupOutcome {
+    Found(Box<InspectedCharge>),
+    /// The provider knows the stored id, but the look-ups that are used to prove that there is no charge do not return
+    /// this charge.
+    FoundOnlyByStoredId(Box<InspectedCharge>),
+    /// The payment row stores no provider id, and an ordinary provider look-up found a charge.
     FoundWithoutId,
     /// Our reference finds a charge, but one with another id and amount than the row's.
     AnotherCharge,
-    /// The stored id is of a kind that cannot be asked about, as the text explains.
+    /// The stored provider id is of a kind that the adapter cannot look up. The string explains why.
     OtherKindOfId(String),
     Missing,
     Unanswered(String),
 }
 
 #[derive(Debug, Clone)]
-pub struct Probe<'r> {
+pub struct PaidRowTestLookup<'r> {
     pub row: &'r PaidRow,
-    pub answer: Answer,
+    pub answer: PaidRowLookupOutcome,
 }
 
-/// The provider and database that are being calibrated.
+/// The provider and the database for which calibration tests that look-ups find known paid payments.
 #[derive(Debug, Clone)]
-pub struct Subject {
+pub struct CalibrationTarget {
     pub provider: ProviderName,
     pub database: String,
-    /// The environment variable that holds the key.
+    /// The environment variable that holds the provider's API key.
     pub secret_variable: Option<String>,
     pub key_mode: Option<Mode>,
     pub declared_mode: Option<Mode>,
-    /// The mode that the kind of the environment suggests.
+    /// The provider mode (live or test) that the kind of the environment suggests.
     pub assumed_mode: Option<Mode>,
     pub declared_links: Links,
     /// The fields in which the adapter expects our ids by default.
     pub default_links: Links,
-    /// Whether the adapter says where a merchant may put ids.
+    /// Whether the provider's adapter says in which fields of a charge a merchant may put ids.
     pub learns_links: bool,
-    /// Whether look-ups rely on a list by time.
+    /// Whether provider look-ups rely on listing charges by time.
     pub proves_by_time: bool,
 }
 
-/// Chooses the rows to ask about from the newest paid ones. Rows with a stored id are preferred, and each order counts once.
-/// The first [`SAMPLES`] are looked up, and the others may show further locations.
-pub fn choose(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
+/// Chooses which of the newest paid payment rows to look up at the provider. Rows with a stored id are preferred, and
+/// each order counts once. The first [`CALIBRATION_SAMPLE_SIZE`] are looked up, and the others may show further
+/// locations.
+pub fn choose_paid_rows_to_look_up(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
     // Nobody is charged for a free order.
     rows.retain(|row| row.money.as_ref().is_none_or(|money| money.minor > 0));
     if rows.iter().any(|row| row.provider_ref.is_some()) {
@@ -110,37 +116,44 @@ pub fn choose(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
 }
 
 impl PaidRow {
-    pub fn value(&self, column: LinkColumn) -> Option<&str> {
+    pub fn link_column_value(&self, column: ChargeLinkColumn) -> Option<&str> {
         match column {
-            LinkColumn::OrderCode => self.order_code.as_deref(),
-            LinkColumn::Order => self.order.as_ref().map(OrderId::as_str),
-            LinkColumn::Reference => self.reference.as_deref(),
-            LinkColumn::Payment => self.payment.as_ref().map(PaymentId::as_str),
-            LinkColumn::Key => self.provider_key.as_ref().map(ProviderKey::as_str),
+            ChargeLinkColumn::OrderCode => self.order_code.as_deref(),
+            ChargeLinkColumn::Order => self.order.as_ref().map(OrderId::as_str),
+            ChargeLinkColumn::Reference => self.reference.as_deref(),
+            ChargeLinkColumn::Payment => self.payment.as_ref().map(PaymentId::as_str),
+            ChargeLinkColumn::Key => self.provider_key.as_ref().map(ProviderKey::as_str),
         }
     }
 
     /// Returns the look-up that would be made if this payment were stuck and had no provider id.
-    pub fn query_without_id(&self, links: &Links) -> Query {
-        let sent = |linked, usual| self.value(if links.has(linked) { linked } else { usual });
+    pub fn lookup_without_provider_id(&self, links: &Links) -> Query {
+        let sent = |linked, usual| {
+            self.link_column_value(if links.has_link_for_column(linked) {
+                linked
+            } else {
+                usual
+            })
+        };
         Query {
             id: self.id.clone(),
             provider_ref: None,
             provider_key: self.provider_key.clone(),
-            payment: sent(LinkColumn::Reference, LinkColumn::Payment).map(PaymentId::new),
-            order: sent(LinkColumn::OrderCode, LinkColumn::Order).map(OrderId::new),
+            payment: sent(ChargeLinkColumn::Reference, ChargeLinkColumn::Payment)
+                .map(PaymentId::new),
+            order: sent(ChargeLinkColumn::OrderCode, ChargeLinkColumn::Order).map(OrderId::new),
             money: self.money.clone(),
-            window: Some(self.window()),
+            window: Some(self.charge_search_window()),
             account: self.account.clone(),
             has_paid_sibling: false,
             operator: Operator::new("calibration"),
         }
     }
 
-    fn window(&self) -> Window {
+    fn charge_search_window(&self) -> Window {
         Window {
             from: self.created_at,
-            to: DEFAULT_SEND_WINDOW.after(self.changed_at),
+            to: DEFAULT_CHARGE_REQUEST_WINDOW.after(self.changed_at),
         }
     }
 
@@ -153,45 +166,55 @@ impl PaidRow {
     }
 }
 
-impl<'r> Probe<'r> {
+impl<'r> PaidRowTestLookup<'r> {
     pub fn unanswered(row: &'r PaidRow, why: String) -> Self {
         Self {
             row,
-            answer: Answer::Unanswered(why),
+            answer: PaidRowLookupOutcome::Unanswered(why),
         }
     }
 
-    fn inspected(&self) -> Option<(&'r PaidRow, &Inspected)> {
+    fn row_and_inspected_charge(&self) -> Option<(&'r PaidRow, &InspectedCharge)> {
         match &self.answer {
-            Answer::Found(found) | Answer::FoundOnlyByStoredId(found) => Some((self.row, found)),
-            Answer::FoundWithoutId
-            | Answer::AnotherCharge
-            | Answer::OtherKindOfId(_)
-            | Answer::Missing
-            | Answer::Unanswered(_) => None,
+            PaidRowLookupOutcome::Found(found)
+            | PaidRowLookupOutcome::FoundOnlyByStoredId(found) => Some((self.row, found)),
+            PaidRowLookupOutcome::FoundWithoutId
+            | PaidRowLookupOutcome::AnotherCharge
+            | PaidRowLookupOutcome::OtherKindOfId(_)
+            | PaidRowLookupOutcome::Missing
+            | PaidRowLookupOutcome::Unanswered(_) => None,
         }
     }
 
     pub fn is_found(&self) -> bool {
-        self.inspected().is_some() || self.answer == Answer::FoundWithoutId
+        self.row_and_inspected_charge().is_some()
+            || self.answer == PaidRowLookupOutcome::FoundWithoutId
     }
 }
 
-type Pair<'p> = (&'p PaidRow, &'p Inspected);
+type SampledRowAndCharge<'p> = (&'p PaidRow, &'p InspectedCharge);
 
-/// Learns the links from the responses, and decides whether an empty response can be trusted.
-pub fn judge(subject: &Subject, probes: &[Probe<'_>], now: Instant) -> CalibrationReport {
-    let pairs: Vec<Pair<'_>> = probes.iter().filter_map(Probe::inspected).collect();
-    let links = links(subject, &pairs);
+/// Learns from the provider's responses which charge fields hold our ids, and decides whether an empty response can be
+/// trusted.
+pub fn build_calibration_report(
+    subject: &CalibrationTarget,
+    probes: &[PaidRowTestLookup<'_>],
+    now: Instant,
+) -> ProviderCalibrationReport {
+    let pairs: Vec<SampledRowAndCharge<'_>> = probes
+        .iter()
+        .filter_map(PaidRowTestLookup::row_and_inspected_charge)
+        .collect();
+    let links = detect_id_fields_from_samples(subject, &pairs);
     let seen_mode = pairs.iter().find_map(|(_, found)| found.charge.mode);
     let mode = seen_mode.or(subject.key_mode);
     let found = probes.iter().filter(|probe| probe.is_found()).count();
     let assumed_mode = subject.assumed_mode.filter(|_| found == 0);
-    let failure = wrong_mode(subject, mode, subject.declared_mode.or(assumed_mode))
-        .or_else(|| not_found(subject, probes))
-        .or_else(|| wrong_link(subject, &pairs))
-        .or_else(|| wrong_list_filter(subject, &links, &pairs));
-    CalibrationReport {
+    let failure = diagnose_wrong_key_mode(subject, mode, subject.declared_mode.or(assumed_mode))
+        .or_else(|| diagnose_missing_charges(subject, probes))
+        .or_else(|| diagnose_wrong_id_field(subject, &pairs))
+        .or_else(|| diagnose_wrong_list_filter(subject, &links, &pairs));
+    ProviderCalibrationReport {
         database: subject.database.clone(),
         at: now,
         calibration: match failure {
@@ -202,8 +225,8 @@ pub fn judge(subject: &Subject, probes: &[Probe<'_>], now: Instant) -> Calibrati
         mode,
         sampled: probes.len(),
         found,
-        misleading_fields: misleading_fields(subject, &pairs),
-        objects: used_objects(&links, &pairs),
+        misleading_fields: contradicted_default_id_fields(subject, &pairs),
+        objects: used_provider_object_kinds(&links, &pairs),
         locations: pairs
             .iter()
             .filter_map(|(_, found)| found.location.clone())
@@ -212,38 +235,58 @@ pub fn judge(subject: &Subject, probes: &[Probe<'_>], now: Instant) -> Calibrati
     }
 }
 
-/// Whether a field holds a column's value; `None` where either is missing.
-fn agrees((row, found): Pair<'_>, column: LinkColumn, field: &str) -> Option<bool> {
+/// Returns whether a field of the charge holds the value of the row's column, or `None` if the field or the value is
+/// missing.
+fn field_matches_column(
+    (row, found): SampledRowAndCharge<'_>,
+    column: ChargeLinkColumn,
+    field: &str,
+) -> Option<bool> {
     let sent = found.fields.get(field)?;
-    Some(same_order(sent, row.value(column)?) != Spelling::Other)
+    Some(compare_order_ids(sent, row.link_column_value(column)?) != OrderIdSimilarity::Other)
 }
 
-/// Whether some charge carries the link and none contradicts it.
-fn is_carried(pairs: &[Pair<'_>], column: LinkColumn, field: &str) -> bool {
-    let answers = pairs.iter().filter_map(|pair| agrees(*pair, column, field));
+/// Returns true if at least one sampled charge has the column's value in the field, and no charge has a different value
+/// there.
+fn is_id_field_confirmed(
+    pairs: &[SampledRowAndCharge<'_>],
+    column: ChargeLinkColumn,
+    field: &str,
+) -> bool {
+    let answers = pairs
+        .iter()
+        .filter_map(|pair| field_matches_column(*pair, column, field));
     answers.min().unwrap_or(false)
 }
 
-fn links(subject: &Subject, pairs: &[Pair<'_>]) -> Links {
+fn detect_id_fields_from_samples(
+    subject: &CalibrationTarget,
+    pairs: &[SampledRowAndCharge<'_>],
+) -> Links {
     let mut links = subject.declared_links.clone();
     if !subject.learns_links {
         return links;
     }
     for (column, field) in subject.default_links.iter() {
-        if links.to(column.target()).is_none() && is_carried(pairs, column, field) {
+        if links.link_for_id_kind(column.linked_id_kind()).is_none()
+            && is_id_field_confirmed(pairs, column, field)
+        {
             links.set(column, field);
         }
     }
-    for column in LinkColumn::VARIANTS {
-        let samples: Option<Vec<(&LinkFields, &str)>> = pairs
+    for column in ChargeLinkColumn::VARIANTS {
+        let samples: Option<Vec<(&ChargeMetadataFields, &str)>> = pairs
             .iter()
-            .map(|(row, found)| Some((&found.fields, row.value(*column)?)))
+            .map(|(row, found)| Some((&found.fields, row.link_column_value(*column)?)))
             .collect();
-        let Some(samples) = samples.filter(|_| links.to(column.target()).is_none()) else {
+        let Some(samples) =
+            samples.filter(|_| links.link_for_id_kind(column.linked_id_kind()).is_none())
+        else {
             continue;
         };
         let values: Vec<&str> = samples.iter().map(|(_, value)| *value).collect();
-        let field = learn_link(&samples).filter(|field| name_fits(*column, field, &values));
+        let field = detect_field_holding_our_id(&samples)
+            .filter(|field| is_plausible_id_field(*column, field, &values));
         if let Some(field) = field {
             links.set(*column, field);
         }
@@ -251,18 +294,30 @@ fn links(subject: &Subject, pairs: &[Pair<'_>]) -> Links {
     links
 }
 
-/// The adapter's default fields in which this shop sends other values than ours.
-fn misleading_fields(subject: &Subject, pairs: &[Pair<'_>]) -> BTreeSet<String> {
-    let is_contradicted = |(column, field): &(LinkColumn, &str)| {
-        let mut answers = pairs.iter().map(|pair| agrees(*pair, *column, field));
-        subject.declared_links.to(column.target()).is_none()
+/// Returns the charge fields in which the adapter expects our ids by default, but in which this shop sends other
+/// values.
+fn contradicted_default_id_fields(
+    subject: &CalibrationTarget,
+    pairs: &[SampledRowAndCharge<'_>],
+) -> BTreeSet<String> {
+    let is_contradicted = |(column, field): &(ChargeLinkColumn, &str)| {
+        let mut answers = pairs
+            .iter()
+            .map(|pair| field_matches_column(*pair, *column, field));
+        subject
+            .declared_links
+            .link_for_id_kind(column.linked_id_kind())
+            .is_none()
             && answers.any(|answer| answer == Some(false))
     };
     let fields = subject.default_links.iter().filter(is_contradicted);
     fields.map(|(_, field)| field.to_owned()).collect()
 }
 
-fn used_objects(links: &Links, pairs: &[Pair<'_>]) -> BTreeSet<String> {
+fn used_provider_object_kinds(
+    links: &Links,
+    pairs: &[SampledRowAndCharge<'_>],
+) -> BTreeSet<String> {
     let mut objects = BTreeSet::new();
     for (_, found) in pairs {
         let linking = links
@@ -273,7 +328,7 @@ fn used_objects(links: &Links, pairs: &[Pair<'_>]) -> BTreeSet<String> {
     objects
 }
 
-fn key_setting(subject: &Subject) -> String {
+fn describe_api_key_setting(subject: &CalibrationTarget) -> String {
     let variable = subject.secret_variable.as_ref();
     variable.map_or_else(
         || "the API key".to_owned(),
@@ -281,36 +336,43 @@ fn key_setting(subject: &Subject) -> String {
     )
 }
 
-fn wrong_mode(subject: &Subject, seen: Option<Mode>, wanted: Option<Mode>) -> Option<String> {
+fn diagnose_wrong_key_mode(
+    subject: &CalibrationTarget,
+    seen: Option<Mode>,
+    wanted: Option<Mode>,
+) -> Option<String> {
     let (seen, wanted) = seen.zip(wanted).filter(|(seen, wanted)| seen != wanted)?;
     Some(format!(
         "Provider {} is being queried in {seen} mode, but this environment takes {wanted} \
          payments. Replace {} with a {wanted} key, or set mode = \"{seen}\" in the \
          environment's section.",
         subject.provider,
-        key_setting(subject)
+        describe_api_key_setting(subject)
     ))
 }
 
-fn not_found(subject: &Subject, probes: &[Probe<'_>]) -> Option<String> {
+fn diagnose_missing_charges(
+    subject: &CalibrationTarget,
+    probes: &[PaidRowTestLookup<'_>],
+) -> Option<String> {
     let provider = &subject.provider;
     let mut missing = Vec::new();
     for probe in probes {
         match &probe.answer {
-            Answer::Unanswered(why) => {
+            PaidRowLookupOutcome::Unanswered(why) => {
                 return Some(format!(
                     "Provider {provider} did not answer about a known paid payment ({why}). \
                      Run unstuck doctor to check the connection."
                 ));
             }
-            Answer::FoundOnlyByStoredId(_) => {
+            PaidRowLookupOutcome::FoundOnlyByStoredId(_) => {
                 return Some(format!(
                     "Provider {provider} knows {}, but does not find it by its provider key or payment id. \
                      Check `provider_key` in the mapping and `lookup_by_key` in [providers.{provider}].",
                     probe.row.label()
                 ));
             }
-            Answer::AnotherCharge => {
+            PaidRowLookupOutcome::AnotherCharge => {
                 return Some(format!(
                     "Provider {provider} shows a charge of another amount for {}. Check `reference` in \
                      [providers.{provider}], and `amount_unit` and `currency` in the mapping.",
@@ -318,11 +380,15 @@ fn not_found(subject: &Subject, probes: &[Probe<'_>]) -> Option<String> {
                 ));
             }
             // A table may hold a few such ids, and the other rows then test the key.
-            Answer::OtherKindOfId(why) if !probes.iter().any(Probe::is_found) => {
+            PaidRowLookupOutcome::OtherKindOfId(why)
+                if !probes.iter().any(PaidRowTestLookup::is_found) =>
+            {
                 return Some(why.clone());
             }
-            Answer::Missing => missing.push(probe.row.label()),
-            Answer::Found(_) | Answer::FoundWithoutId | Answer::OtherKindOfId(_) => {}
+            PaidRowLookupOutcome::Missing => missing.push(probe.row.label()),
+            PaidRowLookupOutcome::Found(_)
+            | PaidRowLookupOutcome::FoundWithoutId
+            | PaidRowLookupOutcome::OtherKindOfId(_) => {}
         }
     }
     let first = missing.first()?;
@@ -333,14 +399,18 @@ fn not_found(subject: &Subject, probes: &[Probe<'_>]) -> Option<String> {
          payment methods.",
         missing.len(),
         probes.len(),
-        key_setting(subject)
+        describe_api_key_setting(subject)
     ))
 }
 
-fn wrong_link(subject: &Subject, pairs: &[Pair<'_>]) -> Option<String> {
+fn diagnose_wrong_id_field(
+    subject: &CalibrationTarget,
+    pairs: &[SampledRowAndCharge<'_>],
+) -> Option<String> {
     let (_, example) = pairs.first().filter(|_| subject.learns_links)?;
     let mut links = subject.declared_links.iter();
-    let (column, field) = links.find(|(column, field)| !is_carried(pairs, *column, field))?;
+    let (column, field) =
+        links.find(|(column, field)| !is_id_field_confirmed(pairs, *column, field))?;
     let fields: Vec<&str> = example.fields.keys().map(String::as_str).collect();
     let present = match fields.as_slice() {
         [] => "no metadata".to_owned(),
@@ -356,13 +426,17 @@ fn wrong_link(subject: &Subject, pairs: &[Pair<'_>]) -> Option<String> {
 
 /// Describes why a list by time would miss the sampled charges, if it would. Such a list is
 /// filtered by our time and, without a link, by our amount.
-fn wrong_list_filter(subject: &Subject, links: &Links, pairs: &[Pair<'_>]) -> Option<String> {
+fn diagnose_wrong_list_filter(
+    subject: &CalibrationTarget,
+    links: &Links,
+    pairs: &[SampledRowAndCharge<'_>],
+) -> Option<String> {
     if !subject.proves_by_time || pairs.len() < 2 {
         return None;
     }
-    let is_in_time = |(row, found): &Pair<'_>| {
-        let Window { from, to } = row.window();
-        let listed = CLOCK_MARGIN.before(from)..=CLOCK_MARGIN.after(to);
+    let is_in_time = |(row, found): &SampledRowAndCharge<'_>| {
+        let Window { from, to } = row.charge_search_window();
+        let listed = CHARGE_TIME_TOLERANCE.before(from)..=CHARGE_TIME_TOLERANCE.after(to);
         let times = [found.charge.created_at, found.charge.details.paid_at];
         times.iter().flatten().any(|at| listed.contains(at))
     };
@@ -374,7 +448,7 @@ fn wrong_list_filter(subject: &Subject, links: &Links, pairs: &[Pair<'_>]) -> Op
                 .to_owned(),
         );
     }
-    let differs = |(row, found): &Pair<'_>| {
+    let differs = |(row, found): &SampledRowAndCharge<'_>| {
         let ours = row.money.as_ref();
         ours.is_some_and(|ours| *ours != found.charge.money())
     };

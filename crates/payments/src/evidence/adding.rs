@@ -2,20 +2,20 @@
 
 use super::{Absence, Evidence, LookupOutcome, LookupStep, Observed};
 
-/// The name of the step that marks a look-up as an answer from saved evidence.
-const SAVED: &str = "saved evidence";
+/// The name of the step that marks a provider look-up as answered from saved evidence.
+const SAVED_EVIDENCE_STEP_NAME: &str = "saved evidence";
 
 impl Observed {
-    /// Whether one of the two has the other's main id. Attempts that only share an alias, such as
+    /// Returns true if either charge has the other's main id among its ids. Attempts that only share an alias, such as
     /// the provider's order, are different charges.
-    pub fn is_reading_of(&self, other: &Self) -> bool {
-        self.is(&other.provider_ref) || other.is(&self.provider_ref)
+    pub fn shares_main_id_with(&self, other: &Self) -> bool {
+        self.is_known_by_id(&other.provider_ref) || other.is_known_by_id(&self.provider_ref)
     }
 
-    /// Adds the ids and links of an earlier reading of the charge that this one lacks.
-    pub fn keep_ids_of(&mut self, earlier: &Self) {
+    /// Adds the ids and references that an earlier fetch of the same charge has and this one lacks.
+    pub fn copy_missing_ids_from(&mut self, earlier: &Self) {
         for id in earlier.aliases.iter().chain([&earlier.provider_ref]) {
-            if !self.is(id) {
+            if !self.is_known_by_id(id) {
                 self.aliases.push(id.clone());
             }
         }
@@ -29,12 +29,15 @@ impl Observed {
 }
 
 impl Evidence {
-    /// Adds a charge, in place of an earlier reading of it.
+    /// Adds a charge to the provider look-up's result, replacing an earlier fetch of the same charge.
     pub fn add_charge(&mut self, mut charge: Observed) {
         let (unanswered, others) = match &mut self.outcome {
             LookupOutcome::Found { observed, .. } => {
-                if let Some(known) = observed.iter_mut().find(|one| one.is_reading_of(&charge)) {
-                    charge.keep_ids_of(known);
+                if let Some(known) = observed
+                    .iter_mut()
+                    .find(|one| one.shares_main_id_with(&charge))
+                {
+                    charge.copy_missing_ids_from(known);
                     if !known.is_unattributed() {
                         charge.details.found_by = known.details.found_by;
                     }
@@ -54,7 +57,7 @@ impl Evidence {
         };
     }
 
-    /// Keeps the charges that were found, and records that there may be others.
+    /// Marks the provider look-up as incomplete. The charges that were found are kept, but there may be others.
     pub fn mark_incomplete(&mut self, why: &str) {
         match &mut self.outcome {
             LookupOutcome::Found { unanswered, .. } => {
@@ -71,16 +74,19 @@ impl Evidence {
     }
 
     /// Records that a charge was taken from saved evidence, and was not read again.
-    pub fn mark_as_saved(&mut self) {
+    pub fn mark_as_from_saved_evidence(&mut self) {
         self.steps.push(LookupStep {
-            asked: SAVED.to_owned(),
+            asked: SAVED_EVIDENCE_STEP_NAME.to_owned(),
             answered: "no refund or dispute of the charge was listed since it was read".to_owned(),
             ..LookupStep::default()
         });
     }
 
-    /// Whether it rests on saved evidence. Such a look-up can support a request for approval, and never a write.
+    /// Returns true if the provider look-up relies on saved evidence. Such a look-up can support a request for
+    /// approval, but never a write.
     pub fn is_from_saved_evidence(&self) -> bool {
-        self.steps.iter().any(|step| step.asked == SAVED)
+        self.steps
+            .iter()
+            .any(|step| step.asked == SAVED_EVIDENCE_STEP_NAME)
     }
 }

@@ -1,75 +1,90 @@
 //! Uses our database to attribute the charges of a look-up, and drops those that belong to other
 //! payments.
 
-use super::{Absence, Class, Evidence, FoundBy, LookupOutcome, Observed, OrderLife, StoredBy};
+use super::{
+    Absence, ChargeMatchBasis, Class, Evidence, LookupOutcome, Observed, OrderTimeSpan,
+    RowStoringChargeId,
+};
 use crate::ids::{OrderId, PaymentId};
-use crate::links::{LinkColumn, Links};
+use crate::links::{ChargeLinkColumn, Links};
 use crate::query::Query;
 
 /// A number of at most this many digits may be the id of a row in any table.
-const ROW_NUMBER_DIGITS: usize = 9;
+const MAX_ROW_NUMBER_DIGITS: usize = 9;
 
-/// The rows that the links of a charge name.
+/// The payment and the order in our database that the ids on a charge refer to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Named {
-    /// The payment that its reference names.
+pub struct LinkedRowIds {
+    /// The payment that the charge's reference refers to.
     pub payment: Option<PaymentId>,
-    /// The order that its link names, or else the order of that payment.
+    /// The order that an id on the charge refers to, or else the order of the referenced payment.
     pub order: Option<OrderId>,
 }
 
 impl Observed {
-    /// Whether it was listed only because of its amount and time.
+    /// Returns true if the provider look-up returned this charge only because its amount and time match.
     pub fn is_unattributed(&self) -> bool {
-        self.details.found_by == FoundBy::AmountAndTime
+        self.details.found_by == ChargeMatchBasis::AmountAndTime
     }
 
-    /// Whether it has the stored id, the payment id or the provider key that was asked about.
-    pub fn has_own_id_of(&self, query: &Query) -> bool {
-        query.provider_ref.as_ref().is_some_and(|id| self.is(id))
+    /// Returns true if the charge has the stored provider id, the payment id or the provider key that the look-up asked
+    /// about.
+    pub fn matches_queried_ids(&self, query: &Query) -> bool {
+        query
+            .provider_ref
+            .as_ref()
+            .is_some_and(|id| self.is_known_by_id(id))
             || (query.payment.is_some() && self.reference == query.payment)
             || (query.provider_key.is_some() && self.provider_key == query.provider_key)
     }
 
-    /// Whether the rows that store it, or that its links name, leave open that it pays this order.
-    pub fn may_belong_to(&self, query: &Query, named: &Named) -> bool {
+    /// Returns true if the charge may pay the queried order, judging by the rows that store the charge and the rows
+    /// that the ids on it refer to.
+    pub fn may_belong_to_order(&self, query: &Query, named: &LinkedRowIds) -> bool {
         let mut charge = self.clone();
-        charge.details.found_by = FoundBy::AmountAndTime;
-        keep(&mut charge, query, named)
+        charge.details.found_by = ChargeMatchBasis::AmountAndTime;
+        attribute_or_reject_charge(&mut charge, query, named)
     }
 
-    /// Whether its links are all row numbers. An order's code or a reference is unique, whatever it
-    /// looks like.
-    pub fn has_only_row_numbers(&self, links: &Links) -> bool {
-        let is_row_number = |id: &str, unique: LinkColumn| {
-            !links.has(unique)
-                && id.len() <= ROW_NUMBER_DIGITS
+    /// Returns true if all of our ids on the charge are row numbers, which are not unique across tables. An order's
+    /// code or a reference counts as unique, whatever it looks like.
+    pub fn refers_only_by_row_numbers(&self, links: &Links) -> bool {
+        let is_row_number = |id: &str, unique: ChargeLinkColumn| {
+            !links.has_link_for_column(unique)
+                && id.len() <= MAX_ROW_NUMBER_DIGITS
                 && id.bytes().all(|byte| byte.is_ascii_digit())
         };
         let order = self.order.as_ref();
         let payment = self.reference.as_ref();
-        order.is_none_or(|id| is_row_number(id.as_str(), LinkColumn::OrderCode))
-            && payment.is_none_or(|id| is_row_number(id.as_str(), LinkColumn::Reference))
+        order.is_none_or(|id| is_row_number(id.as_str(), ChargeLinkColumn::OrderCode))
+            && payment.is_none_or(|id| is_row_number(id.as_str(), ChargeLinkColumn::Reference))
     }
 
-    /// Whether it was made and paid before an order can have been charged.
-    pub fn is_older_than(&self, life: OrderLife) -> bool {
+    /// Returns true if the charge was created and paid before the earliest time at which the order can have been
+    /// charged.
+    pub fn predates_order(&self, life: OrderTimeSpan) -> bool {
         let made_at = self.created_at.max(self.details.paid_at);
-        made_at.is_some_and(|at| at < life.first_possible_charge())
+        made_at.is_some_and(|at| at < life.earliest_possible_charge_time())
     }
 }
 
 impl Evidence {
-    /// Returns the charges that a decision is based on. If a charge with one of our ids has moved
-    /// or reserved money, unattributed charges are left out.
-    pub fn deciding_charges(&self) -> Vec<&Observed> {
-        self.outcome.deciding_charges()
+    /// Returns the charges that the recovery decision is based on. If a charge with one of our ids has moved or
+    /// reserved money, charges that match only by amount and time are left out.
+    pub fn charges_for_recovery_decision(&self) -> Vec<&Observed> {
+        self.outcome.charges_relevant_to_recovery()
     }
 
     /// Drops the charges that the database shows to be somebody else's, and ties those of our order to it.
     ///
     /// `named` has an entry for each charge, in their order.
-    pub fn attribute(&mut self, query: &Query, life: OrderLife, links: &Links, named: &[Named]) {
+    pub fn attribute_charges(
+        &mut self,
+        query: &Query,
+        life: OrderTimeSpan,
+        links: &Links,
+        named: &[LinkedRowIds],
+    ) {
         let LookupOutcome::Found {
             observed,
             unanswered,
@@ -82,7 +97,10 @@ impl Evidence {
         let mut named = named.iter();
         observed.retain_mut(|hit| {
             let named = named.next().cloned().unwrap_or_default();
-            let is_only_linked = !query.provider_ref.as_ref().is_some_and(|id| hit.is(id))
+            let is_only_linked = !query
+                .provider_ref
+                .as_ref()
+                .is_some_and(|id| hit.is_known_by_id(id))
                 && (query.provider_key.is_none() || hit.provider_key != query.provider_key);
             if is_only_linked && is_stored_by_other_orders(hit, query) {
                 return false;
@@ -90,13 +108,13 @@ impl Evidence {
             if is_only_linked
                 && hit.details.stored_by.is_empty()
                 && (hit.order.is_some() || hit.reference.is_some())
-                && hit.has_only_row_numbers(links)
-                && hit.is_older_than(life)
+                && hit.refers_only_by_row_numbers(links)
+                && hit.predates_order(life)
             {
-                untie(hit);
+                mark_charge_unattributed(hit);
                 return query.money.as_ref().is_none_or(|ours| *ours == hit.money());
             }
-            keep(hit, query, &named)
+            attribute_or_reject_charge(hit, query, &named)
         });
         let is_irrelevant = |hit: &Observed| hit.class == Class::Failed && hit.is_unattributed();
         if observed.len() == listed || !observed.iter().all(is_irrelevant) {
@@ -116,16 +134,18 @@ impl Evidence {
         };
     }
 
-    /// Marks the look-up as incomplete if the provider does not know a stored id, because the
-    /// account may be the wrong one.
-    pub fn warn_if_stored_id_is_unknown(&mut self, query: &Query) {
+    /// Marks the provider look-up as incomplete if the provider does not know a stored id, because the account may be
+    /// the wrong one.
+    pub fn mark_incomplete_if_id_unknown(&mut self, query: &Query) {
         let Some(stored) = &query.provider_ref else {
             return;
         };
         match &mut self.outcome {
             LookupOutcome::Found {
                 observed, others, ..
-            } if !observed.iter().any(|hit| hit.is(stored)) => *others = Absence::MayHaveMissed,
+            } if !observed.iter().any(|hit| hit.is_known_by_id(stored)) => {
+                *others = Absence::MayHaveMissed;
+            }
             LookupOutcome::NotFound { absence, .. } => *absence = Absence::MayHaveMissed,
             LookupOutcome::Found { .. } | LookupOutcome::Unreachable { .. } => {}
         }
@@ -133,7 +153,7 @@ impl Evidence {
 }
 
 impl LookupOutcome {
-    pub(super) fn deciding_charges(&self) -> Vec<&Observed> {
+    pub(super) fn charges_relevant_to_recovery(&self) -> Vec<&Observed> {
         let Self::Found { observed, .. } = self else {
             return Vec::new();
         };
@@ -147,8 +167,9 @@ impl LookupOutcome {
     }
 }
 
-/// Whether a charge stays in the look-up.
-fn keep(hit: &mut Observed, query: &Query, named: &Named) -> bool {
+/// Returns true if a charge stays in the provider look-up's result. An unattributed charge is tied to the queried order
+/// if our rows connect the two, and is dropped if it belongs to someone else.
+fn attribute_or_reject_charge(hit: &mut Observed, query: &Query, named: &LinkedRowIds) -> bool {
     if !hit.is_unattributed() {
         return true;
     }
@@ -158,7 +179,7 @@ fn keep(hit: &mut Observed, query: &Query, named: &Named) -> bool {
         named.order == query.order || stored_by.iter().any(|row| row.order == query.order);
     if query.order.is_some() && is_of_order {
         hit.order.clone_from(&query.order);
-        hit.details.found_by = FoundBy::Id;
+        hit.details.found_by = ChargeMatchBasis::Id;
         return true;
     }
     // A charge's order cannot rule it out if this payment's own order is not known.
@@ -167,20 +188,21 @@ fn keep(hit: &mut Observed, query: &Query, named: &Named) -> bool {
     if names_another || is_stored {
         return false;
     }
-    untie(hit);
+    mark_charge_unattributed(hit);
     true
 }
 
-/// Clears the ids of a charge that name none of our rows.
-fn untie(hit: &mut Observed) {
+/// Clears a charge's order id and reference, which name none of our rows, and marks it as matched only by amount and
+/// time.
+fn mark_charge_unattributed(hit: &mut Observed) {
     hit.order = None;
     hit.reference = None;
-    hit.details.found_by = FoundBy::AmountAndTime;
+    hit.details.found_by = ChargeMatchBasis::AmountAndTime;
 }
 
-/// Whether rows store the charge, and all of them belong to other orders.
+/// Whether payment rows store the charge's id, and all of those rows belong to other orders.
 fn is_stored_by_other_orders(hit: &Observed, query: &Query) -> bool {
     let rows = &hit.details.stored_by;
-    let is_other = |row: &StoredBy| row.order.is_some() && row.order != query.order;
+    let is_other = |row: &RowStoringChargeId| row.order.is_some() && row.order != query.order;
     query.order.is_some() && !rows.is_empty() && rows.iter().all(is_other)
 }

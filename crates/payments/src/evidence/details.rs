@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Observed;
-use crate::application::ChargeEvent;
+use crate::application::ResendableWebhookEvent;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
 use crate::time::Instant;
 
@@ -32,12 +32,12 @@ pub struct ChargeDetails {
     pub dispute: Option<DisputeState>,
     /// The payment rows that store one of the charge's ids.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub stored_by: Vec<StoredBy>,
-    #[serde(skip_serializing_if = "FoundBy::is_id")]
-    pub found_by: FoundBy,
+    pub stored_by: Vec<RowStoringChargeId>,
+    #[serde(skip_serializing_if = "ChargeMatchBasis::is_matched_by_id")]
+    pub found_by: ChargeMatchBasis,
     /// The event that announces the charge. It is looked for only while the service has yet to record the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub event: Option<ChargeEvent>,
+    pub event: Option<ResendableWebhookEvent>,
     /// Sentences on what the provider cannot show about this charge.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
@@ -103,7 +103,7 @@ pub enum DisputeState {
 
 /// A payment row that stores an id of a charge.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredBy {
+pub struct RowStoringChargeId {
     pub payment: PaymentId,
     pub order: Option<OrderId>,
 }
@@ -111,7 +111,7 @@ pub struct StoredBy {
 /// The reason why a look-up returned a charge.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum FoundBy {
+pub enum ChargeMatchBasis {
     /// It carries one of our ids, or the provider returned it when asked for one.
     #[default]
     Id,
@@ -119,25 +119,25 @@ pub enum FoundBy {
     AmountAndTime,
 }
 
-impl FoundBy {
-    pub fn is_id(&self) -> bool {
+impl ChargeMatchBasis {
+    pub fn is_matched_by_id(&self) -> bool {
         *self == Self::Id
     }
 }
 
 impl Observed {
-    /// Whether one person may have made both charges. Only different customers or cards at the provider rule that out,
-    /// and an equal customer or card outweighs the other.
+    /// Returns true if one person may have made both charges. Only a different customer or card at the provider rules
+    /// that out, and if either the customer or the card is equal, a difference in the other is ignored.
     pub fn may_be_same_payer_as(&self, other: &Self) -> bool {
-        self.compare_payer(other).unwrap_or(true)
+        self.same_payer_if_known(other).unwrap_or(true)
     }
 
     /// Whether the provider shows the same customer or card on both charges.
     pub fn has_same_payer_as(&self, other: &Self) -> bool {
-        self.compare_payer(other).unwrap_or(false)
+        self.same_payer_if_known(other).unwrap_or(false)
     }
 
-    fn compare_payer(&self, other: &Self) -> Option<bool> {
+    fn same_payer_if_known(&self, other: &Self) -> Option<bool> {
         let equal =
             |one: &Option<String>, other: &Option<String>| Some(one.as_ref()? == other.as_ref()?);
         let customer = equal(&self.details.customer, &other.details.customer);

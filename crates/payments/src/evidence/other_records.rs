@@ -4,8 +4,8 @@ use super::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
 use crate::record::RecordDetail;
 
 impl Evidence {
-    /// Drops the charges that were listed only by their time, and were made with the provider key
-    /// of a record of another order. If only declines of strangers are left, nothing was found.
+    /// Drops the charges that were listed only by their time and were made with the provider key of another order's
+    /// idempotency record. If only unattributed declines remain, the look-up's outcome becomes "not found".
     pub fn drop_charges_of_other_records(&mut self, detail: &RecordDetail) {
         let LookupOutcome::Found {
             observed,
@@ -17,7 +17,11 @@ impl Evidence {
         };
         let listed = observed.len();
         observed.retain(|hit| {
-            !(hit.is_unattributed() && matches!(hit.owner(detail), ChargeOwner::Another { .. }))
+            !(hit.is_unattributed()
+                && matches!(
+                    hit.owning_payment_or_order(detail),
+                    ChargeOwner::Another { .. }
+                ))
         });
         let is_irrelevant = |hit: &Observed| hit.class == Class::Failed && hit.is_unattributed();
         if observed.len() < listed && observed.iter().all(is_irrelevant) {

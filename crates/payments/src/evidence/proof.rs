@@ -4,48 +4,48 @@ use serde::{Deserialize, Serialize};
 
 use super::{Absence, Evidence, LookupOutcome, LookupStep};
 use crate::query::Window;
-use crate::time::{Instant, Seconds, stamp};
+use crate::time::{Instant, Seconds, format_timestamp};
 
-/// How long before its order's earliest row a charge may have been made.
-const LEAD: Seconds = Seconds(3_600);
+/// The longest time by which a charge may precede the earliest database row of its order.
+const MAX_CHARGE_TIME_BEFORE_ORDER: Seconds = Seconds(3_600);
 
-/// The name of the step that records the search in a look-up.
-const STEP: &str = "the order's other charges";
+/// The name of the step in a provider look-up that records the search for the order's other charges.
+const ORDER_SEARCH_STEP_NAME: &str = "the order's other charges";
 
 /// The times of an order's rows: the order itself, its payments and its idempotency records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct OrderLife {
+pub struct OrderTimeSpan {
     pub began_at: Instant,
     pub changed_at: Instant,
 }
 
-impl OrderLife {
+impl OrderTimeSpan {
     /// Returns the earliest time at which the order can have been charged.
-    pub fn first_possible_charge(self) -> Instant {
-        LEAD.before(self.began_at)
+    pub fn earliest_possible_charge_time(self) -> Instant {
+        MAX_CHARGE_TIME_BEFORE_ORDER.before(self.began_at)
     }
 }
 
 /// Shows that every charge which an order had in a period would have been seen.
 ///
-/// Only [`crate::live::ChargeEvidence::prove`] constructs one.
+/// Only [`crate::live::ProviderChargeCache::prove_all_charges_seen`] constructs one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AbsenceProof {
     period: Window,
-    source: ProofSource,
+    source: AbsenceProofSource,
     /// The seconds between the end of the period and the look-up.
     lag: Seconds,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ProofSource {
+pub(crate) enum AbsenceProofSource {
     Search,
     List,
 }
 
 impl AbsenceProof {
-    pub(crate) fn new(period: Window, source: ProofSource, lag: Seconds) -> Self {
+    pub(crate) fn new(period: Window, source: AbsenceProofSource, lag: Seconds) -> Self {
         Self {
             period,
             source,
@@ -54,7 +54,7 @@ impl AbsenceProof {
     }
 
     /// Returns the time after which a charge would not have been seen, if the provider lags.
-    pub fn blind_since(&self) -> Option<Instant> {
+    pub fn charges_unchecked_since(&self) -> Option<Instant> {
         (self.lag > Seconds(0)).then_some(self.period.to)
     }
 }
@@ -62,7 +62,7 @@ impl AbsenceProof {
 /// How far a look-up has searched for the charges of the payment's order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
-pub enum OrderSearch {
+pub enum OrderChargeSearchCoverage {
     Complete(AbsenceProof),
     /// The provider can neither search nor list, so only the attempts in our rows were asked about.
     KnownAttempts,
@@ -72,15 +72,17 @@ pub enum OrderSearch {
     },
 }
 
-impl OrderSearch {
-    /// Returns a clause without a full stop.
+impl OrderChargeSearchCoverage {
+    /// Describes how far the order's charges were searched for, as a clause without a full stop.
     pub fn describe(&self) -> String {
         match self {
             Self::Complete(AbsenceProof { period, source, .. }) => {
-                let (from, to) = (stamp(period.from), stamp(period.to));
+                let (from, to) = (format_timestamp(period.from), format_timestamp(period.to));
                 match source {
-                    ProofSource::Search => format!("searched by the order's id, up to {to}"),
-                    ProofSource::List => format!("all charges from {from} to {to} were listed"),
+                    AbsenceProofSource::Search => format!("searched by the order's id, up to {to}"),
+                    AbsenceProofSource::List => {
+                        format!("all charges from {from} to {to} were listed")
+                    }
                 }
             }
             Self::KnownAttempts => "the provider can neither search nor list them, so only the \
@@ -92,18 +94,18 @@ impl OrderSearch {
 }
 
 impl Evidence {
-    /// Returns how far the order's charges were searched for. Look-ups of earlier releases, and
-    /// those from reports, do not say.
-    pub fn order_search(&self) -> Option<&OrderSearch> {
+    /// Returns how completely the order's charges were searched for. Provider look-ups of earlier releases, and those
+    /// from reports, do not say.
+    pub fn order_charge_search_coverage(&self) -> Option<&OrderChargeSearchCoverage> {
         self.steps
             .iter()
             .find_map(|step| step.order_search.as_ref())
     }
 
     /// Whether a charge with one of our ids has moved money.
-    pub fn has_found_money(&self) -> bool {
+    pub fn has_charge_that_moved_money(&self) -> bool {
         let mut charges = self.charges().iter();
-        charges.any(|hit| hit.class.moved_money() && !hit.is_unattributed())
+        charges.any(|hit| hit.class.has_ever_moved_money() && !hit.is_unattributed())
     }
 
     /// Records the search. After an incomplete one, the look-up can have missed any charge.
@@ -111,25 +113,28 @@ impl Evidence {
     /// A complete one shows all money that moved, but not the checkouts that can still be paid. So
     /// it makes a look-up consistent only if the payment's charge was found.
     #[must_use]
-    pub fn with_order_search(mut self, search: OrderSearch) -> Self {
-        let has_found_money = self.has_found_money();
+    pub fn with_order_search(mut self, search: OrderChargeSearchCoverage) -> Self {
+        let has_found_money = self.has_charge_that_moved_money();
         match (&mut self.outcome, &search) {
-            (LookupOutcome::Found { others, .. }, OrderSearch::Incomplete { .. }) => {
+            (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Incomplete { .. }) => {
                 *others = Absence::MayHaveMissed;
             }
-            (LookupOutcome::NotFound { absence, why }, OrderSearch::Incomplete { why: reason }) => {
+            (
+                LookupOutcome::NotFound { absence, why },
+                OrderChargeSearchCoverage::Incomplete { why: reason },
+            ) => {
                 *absence = Absence::MayHaveMissed;
                 *why = format!("{why}; {reason}");
             }
-            (LookupOutcome::Found { others, .. }, OrderSearch::Complete(proof))
-                if has_found_money && proof.blind_since().is_none() =>
+            (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Complete(proof))
+                if has_found_money && proof.charges_unchecked_since().is_none() =>
             {
                 *others = Absence::Consistent;
             }
             _ => {}
         }
         self.steps.push(LookupStep {
-            asked: STEP.to_owned(),
+            asked: ORDER_SEARCH_STEP_NAME.to_owned(),
             answered: search.describe(),
             order_search: Some(search),
             ..LookupStep::default()

@@ -10,13 +10,13 @@ use crate::timeline::TimelineEntry;
 
 /// The change to a charge that an event reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Says {
+pub enum ChargeChangeKind {
     Taken,
     RefundStarted,
     Refunded,
     /// A refund failed or was cancelled, so the merchant keeps the money.
     RefundFailed,
-    /// The customer has disputed it with the bank.
+    /// The customer has disputed the charge with the bank.
     Disputed,
     /// The bank charged the payment back.
     ChargedBack,
@@ -24,8 +24,9 @@ pub enum Says {
     DisputeWon,
 }
 
-/// Parts of event names, lower case with underscores, and what they mean. The first match wins.
-const WORDS: &[(&[&str], Option<Says>)] = &[
+/// Maps keywords in webhook event names (lower case, with underscores) to the change of a charge that they report. The
+/// first match wins.
+const CHANGES_BY_EVENT_KEYWORD: &[(&[&str], Option<ChargeChangeKind>)] = &[
     (
         &[
             "payout",
@@ -46,7 +47,7 @@ const WORDS: &[(&[&str], Option<Says>)] = &[
             "refund_cancel",
             "refund.declined",
         ],
-        Some(Says::RefundFailed),
+        Some(ChargeChangeKind::RefundFailed),
     ),
     (
         &[
@@ -55,11 +56,11 @@ const WORDS: &[(&[&str], Option<Says>)] = &[
             "chargeback_reversed",
             "chargeback.reversed",
         ],
-        Some(Says::DisputeWon),
+        Some(ChargeChangeKind::DisputeWon),
     ),
     (
         &["funds_withdrawn", "dispute.lost", "chargeback.lost"],
-        Some(Says::ChargedBack),
+        Some(ChargeChangeKind::ChargedBack),
     ),
     (
         &[
@@ -69,9 +70,9 @@ const WORDS: &[(&[&str], Option<Says>)] = &[
             "inquiry",
             "retrieval",
         ],
-        Some(Says::Disputed),
+        Some(ChargeChangeKind::Disputed),
     ),
-    (&["chargeback"], Some(Says::ChargedBack)),
+    (&["chargeback"], Some(ChargeChangeKind::ChargedBack)),
     (
         &[
             "refunded",
@@ -79,61 +80,64 @@ const WORDS: &[(&[&str], Option<Says>)] = &[
             "refund.completed",
             "refund_completed",
         ],
-        Some(Says::Refunded),
+        Some(ChargeChangeKind::Refunded),
     ),
-    (&["refund"], Some(Says::RefundStarted)),
+    (&["refund"], Some(ChargeChangeKind::RefundStarted)),
     (
         &["succeeded", "captured", "capture.completed", "settled"],
-        Some(Says::Taken),
+        Some(ChargeChangeKind::Taken),
     ),
 ];
 
-/// Returns the change that an event with this name reports.
-pub fn says(kind: &str) -> Option<Says> {
+/// Returns the change to a charge that a webhook event with this name reports.
+pub fn charge_change_for_event_name(kind: &str) -> Option<ChargeChangeKind> {
     let kind = kind.to_ascii_lowercase().replace([' ', '-'], "_");
     if kind == "capture" {
-        return Some(Says::Taken);
+        return Some(ChargeChangeKind::Taken);
     }
-    WORDS
+    CHANGES_BY_EVENT_KEYWORD
         .iter()
         .find(|(words, _)| words.iter().any(|word| kind.contains(word)))
         .and_then(|(_, says)| *says)
 }
 
 /// Returns the change that a settlement report line of this kind reports.
-pub fn change_in_report_line(kind: &str) -> Option<Says> {
+pub fn charge_change_for_report_line(kind: &str) -> Option<ChargeChangeKind> {
     match kind.to_ascii_lowercase().as_str() {
-        "charge" => Some(Says::Taken),
-        "refund" => Some(Says::Refunded),
-        "chargeback" => Some(Says::ChargedBack),
+        "charge" => Some(ChargeChangeKind::Taken),
+        "refund" => Some(ChargeChangeKind::Refunded),
+        "chargeback" => Some(ChargeChangeKind::ChargedBack),
         _ => None,
     }
 }
 
-/// One reported change to a charge.
+/// A change to a charge, such as a refund, that a webhook event or a settlement report reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReportedChange {
+pub struct ReportedChargeChange {
     /// The charge, by any of its ids.
     pub provider_ref: ProviderRef,
-    pub says: Says,
+    pub says: ChargeChangeKind,
     pub at: Instant,
 }
 
 /// The fields of a settlement report line that affect the state of a charge.
 #[derive(Debug, Clone)]
-pub struct ReportLine<'a> {
+pub struct ChargeSettlementLine<'a> {
     pub provider_ref: ProviderRef,
-    /// `charge`, `refund` or `chargeback`.
+    /// The kind of settlement report line: `charge`, `refund` or `chargeback`.
     pub kind: &'a str,
-    /// In minor units, with the report's sign.
+    /// The line's amount in minor units, with the sign that it has in the settlement report.
     pub amount: Option<i64>,
     pub at: Instant,
 }
 
-impl ReportedChange {
-    /// Reads report lines. A line that cancels the earlier ones of its kind is a failed refund or a won dispute.
-    pub fn in_report<'a>(lines: impl IntoIterator<Item = ReportLine<'a>>) -> Vec<Self> {
-        let mut lines: Vec<ReportLine<'a>> = lines.into_iter().collect();
+impl ReportedChargeChange {
+    /// Converts settlement report lines into changes. A line that cancels out the earlier lines of its kind is a failed
+    /// refund or a won dispute.
+    pub fn from_report_lines<'a>(
+        lines: impl IntoIterator<Item = ChargeSettlementLine<'a>>,
+    ) -> Vec<Self> {
+        let mut lines: Vec<ChargeSettlementLine<'a>> = lines.into_iter().collect();
         lines.sort_by_key(|line| line.at);
         let mut sums: BTreeMap<(ProviderRef, &str), i64> = BTreeMap::new();
         let mut reported = Vec::new();
@@ -144,9 +148,9 @@ impl ReportedChange {
                 .or_default();
             *sum = sum.saturating_add(amount);
             let cancels = amount != 0 && *sum == 0;
-            let says = match change_in_report_line(line.kind) {
-                Some(Says::Refunded) if cancels => Says::RefundFailed,
-                Some(Says::ChargedBack) if cancels => Says::DisputeWon,
+            let says = match charge_change_for_report_line(line.kind) {
+                Some(ChargeChangeKind::Refunded) if cancels => ChargeChangeKind::RefundFailed,
+                Some(ChargeChangeKind::ChargedBack) if cancels => ChargeChangeKind::DisputeWon,
                 Some(says) => says,
                 None => continue,
             };
@@ -160,7 +164,7 @@ impl ReportedChange {
     }
 
     /// Reads events and settlement lines out of a record's timeline. Events with a wrong signature are left out.
-    pub fn in_timeline(entries: &[TimelineEntry]) -> Vec<Self> {
+    pub fn from_timeline(entries: &[TimelineEntry]) -> Vec<Self> {
         let forged = |entry: &TimelineEntry| {
             entry
                 .detail
@@ -172,90 +176,107 @@ impl ReportedChange {
         let events = events.filter_map(|entry| {
             Some(Self {
                 provider_ref: ProviderRef::new(entry.reference.as_deref()?),
-                says: says(&entry.what)?,
+                says: charge_change_for_event_name(&entry.what)?,
                 at: entry.at,
             })
         });
         let lines = in_lane("settlement").filter_map(|entry| {
-            Some(ReportLine {
+            Some(ChargeSettlementLine {
                 provider_ref: ProviderRef::new(entry.reference.as_deref()?),
                 kind: entry.what.trim_end_matches(" settled"),
                 amount: entry.money.as_ref().map(|money| money.minor),
                 at: entry.at,
             })
         });
-        events.chain(Self::in_report(lines)).collect()
+        events.chain(Self::from_report_lines(lines)).collect()
     }
 }
 
-/// Updates the charges of look-ups with events and report lines. These can be newer than the
-/// look-up, and many providers report disputes and refunds only in events.
-pub fn corrected<'a>(evidence: &'a [Evidence], reported: &[ReportedChange]) -> Cow<'a, [Evidence]> {
+/// Updates the charges of provider look-ups with webhook events and settlement report lines. These can be newer than
+/// the look-up, and many providers report disputes and refunds only in events.
+pub fn apply_reported_changes<'a>(
+    evidence: &'a [Evidence],
+    reported: &[ReportedChargeChange],
+) -> Cow<'a, [Evidence]> {
     if reported.is_empty() {
         return Cow::Borrowed(evidence);
     }
-    let mut reported: Vec<&ReportedChange> = reported.iter().collect();
+    let mut reported: Vec<&ReportedChargeChange> = reported.iter().collect();
     reported.sort_by_key(|one| one.at);
     let mut evidence = evidence.to_vec();
     for one in &mut evidence {
         if let LookupOutcome::Found { observed, .. } = &mut one.outcome {
             for hit in observed {
-                hit.class = class(hit, one.started_at, &reported);
+                hit.class = state_after_reported_changes(hit, one.started_at, &reported);
             }
         }
     }
     Cow::Owned(evidence)
 }
 
-/// Whether the look-up already shows how this ended: the dispute was won, the refund failed, or the "refund" is the
-/// part of a hold that was not captured.
-fn is_explained(hit: &Observed, says: Says) -> bool {
+/// Returns true if the look-up already shows how a reported dispute or refund ended: the dispute was won, the refund
+/// failed, or the "refund" is the part of a hold that was not captured.
+fn is_change_explained_by_lookup(hit: &Observed, says: ChargeChangeKind) -> bool {
     match says {
-        Says::Disputed | Says::ChargedBack => hit.details.dispute == Some(DisputeState::Won),
-        Says::RefundStarted | Says::Refunded => {
+        ChargeChangeKind::Disputed | ChargeChangeKind::ChargedBack => {
+            hit.details.dispute == Some(DisputeState::Won)
+        }
+        ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded => {
             let refunds = &hit.details.refunds;
             let captured = hit.money.captured;
             refunds.iter().any(|one| one.state == RefundState::Failed)
-                || (says == Says::Refunded && captured.is_some_and(|part| part < hit.money.amount))
+                || (says == ChargeChangeKind::Refunded
+                    && captured.is_some_and(|part| part < hit.money.amount))
         }
-        Says::Taken | Says::RefundFailed | Says::DisputeWon => false,
+        ChargeChangeKind::Taken | ChargeChangeKind::RefundFailed | ChargeChangeKind::DisputeWon => {
+            false
+        }
     }
 }
 
 /// Returns the state of a charge after applying all reported changes in time order.
-fn class(hit: &Observed, asked_at: Instant, reported: &[&ReportedChange]) -> Class {
+fn state_after_reported_changes(
+    hit: &Observed,
+    asked_at: Instant,
+    reported: &[&ReportedChargeChange],
+) -> Class {
     let counts_refunds = hit.money.refunded.is_some_and(|back| back != 0);
     reported
         .iter()
-        .filter(|one| hit.is(&one.provider_ref))
-        .filter(|one| one.at > asked_at || !is_explained(hit, one.says))
+        .filter(|one| hit.is_known_by_id(&one.provider_ref))
+        .filter(|one| one.at > asked_at || !is_change_explained_by_lookup(hit, one.says))
         .fold(hit.class, |class, one| match (one.says, class) {
             // The capture was reported after the look-up. The next look-up has to confirm it.
-            (Says::Taken, Class::Authorised | Class::Open | Class::Failed) if one.at > asked_at => {
+            (ChargeChangeKind::Taken, Class::Authorised | Class::Open | Class::Failed)
+                if one.at > asked_at =>
+            {
                 Class::Pending
             }
-            (Says::RefundStarted | Says::Refunded, Class::Succeeded) if !counts_refunds => {
+            (ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded, Class::Succeeded)
+                if !counts_refunds =>
+            {
                 Class::Refunding
             }
-            (Says::Disputed, Class::Succeeded | Class::Refunding) => Class::Disputed,
-            (Says::ChargedBack, Class::Succeeded | Class::Refunding | Class::Disputed) => {
-                Class::ChargedBack
-            }
+            (ChargeChangeKind::Disputed, Class::Succeeded | Class::Refunding) => Class::Disputed,
+            (
+                ChargeChangeKind::ChargedBack,
+                Class::Succeeded | Class::Refunding | Class::Disputed,
+            ) => Class::ChargedBack,
             // An older event does not override the state that the look-up returned.
-            (Says::RefundFailed, Class::Refunding)
-            | (Says::DisputeWon, Class::Disputed | Class::ChargedBack)
+            (ChargeChangeKind::RefundFailed, Class::Refunding)
+            | (ChargeChangeKind::DisputeWon, Class::Disputed | Class::ChargedBack)
                 if hit.class == Class::Succeeded || one.at > asked_at =>
             {
                 Class::Succeeded
             }
             (
-                Says::Taken
-                | Says::RefundStarted
-                | Says::Refunded
-                | Says::RefundFailed
-                | Says::Disputed
-                | Says::ChargedBack
-                | Says::DisputeWon,
+                ChargeChangeKind::Taken
+                | ChargeChangeKind::RefundStarted
+                | ChargeChangeKind::Refunded
+                | ChargeChangeKind::RefundFailed
+                | ChargeChangeKind::Disputed
+                | ChargeChangeKind::ChargedBack
+                | ChargeChangeKind::DisputeWon,
                 class,
             ) => class,
         })

@@ -2,19 +2,20 @@
 
 use super::{Evidence, LookupStep};
 
-const OTHER_KIND: &str = "stored id of another kind";
-const HIDDEN_IF_UNPAID: &str = "stored id not shown";
+const UNSUPPORTED_ID_LOOKUP_STEP_NAME: &str = "stored id of another kind";
+const HIDDEN_CHECKOUT_LOOKUP_STEP_NAME: &str = "stored id not shown";
 
-/// Why a look-up found nothing under the stored id. Each variant holds the reason in sentences.
+/// The reason why the provider found nothing under the id that our payment row stores. Each variant holds the
+/// explanation in sentences.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum UnknownId {
+pub enum UnknownIdReason {
     /// The id names an object that the adapter cannot ask about, such as a subscription.
     OtherKind(String),
     /// The provider does not show a checkout that nobody has paid.
     HiddenIfUnpaid(String),
 }
 
-impl UnknownId {
+impl UnknownIdReason {
     pub fn into_reason(self) -> String {
         match self {
             Self::OtherKind(why) | Self::HiddenIfUnpaid(why) => why,
@@ -22,12 +23,12 @@ impl UnknownId {
     }
 }
 
-/// The reason is stored as a step of the look-up, although it is not a request.
-impl From<UnknownId> for LookupStep {
-    fn from(unknown: UnknownId) -> Self {
+/// Stores the reason why a provider id was not found as a step of the provider look-up, although it is not a request.
+impl From<UnknownIdReason> for LookupStep {
+    fn from(unknown: UnknownIdReason) -> Self {
         let asked = match unknown {
-            UnknownId::OtherKind(_) => OTHER_KIND,
-            UnknownId::HiddenIfUnpaid(_) => HIDDEN_IF_UNPAID,
+            UnknownIdReason::OtherKind(_) => UNSUPPORTED_ID_LOOKUP_STEP_NAME,
+            UnknownIdReason::HiddenIfUnpaid(_) => HIDDEN_CHECKOUT_LOOKUP_STEP_NAME,
         };
         Self {
             asked: asked.to_owned(),
@@ -39,12 +40,16 @@ impl From<UnknownId> for LookupStep {
 
 impl Evidence {
     /// Returns the adapter's explanation of why the stored id was not found, if it has one.
-    pub fn unknown_id(&self) -> Option<UnknownId> {
+    pub fn unknown_id_reason(&self) -> Option<UnknownIdReason> {
         self.steps
             .iter()
             .find_map(|step| match step.asked.as_str() {
-                OTHER_KIND => Some(UnknownId::OtherKind(step.answered.clone())),
-                HIDDEN_IF_UNPAID => Some(UnknownId::HiddenIfUnpaid(step.answered.clone())),
+                UNSUPPORTED_ID_LOOKUP_STEP_NAME => {
+                    Some(UnknownIdReason::OtherKind(step.answered.clone()))
+                }
+                HIDDEN_CHECKOUT_LOOKUP_STEP_NAME => {
+                    Some(UnknownIdReason::HiddenIfUnpaid(step.answered.clone()))
+                }
                 _ => None,
             })
     }

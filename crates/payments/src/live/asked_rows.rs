@@ -5,49 +5,50 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::rows::PaymentRow;
-use super::state::Scope;
-use super::tracked::LONGEST_PAUSE;
+use super::state::LiveReconciliationSettings;
+use super::tracked::MAX_CHARGE_REFETCH_INTERVAL;
 use crate::evidence::{Class, Observed};
 use crate::ids::{PaymentId, ProviderRef};
 use crate::query::Window;
 use crate::time::{Instant, Seconds, age};
 
-const DAY: u64 = 86_400;
+const SECONDS_PER_DAY: u64 = 86_400;
 
-/// A hosted page lets the customer try again under the same reference for about this long.
-const DECLINE_FINAL_AFTER: Seconds = Seconds(DAY);
+/// A decline counts as final after this time, because a hosted payment page lets the customer try again under the same
+/// reference for about this long.
+const DECLINE_FINAL_AFTER: Seconds = Seconds(SECONDS_PER_DAY);
 
-/// The paid rows of a range of ages, and how often they are read again.
-pub(super) struct AgeBand {
+/// A range of ages of paid payment rows, and how often those rows are looked up at the provider again.
+pub(super) struct PaidRowAgeBand {
     youngest: Seconds,
     oldest: Seconds,
     every: Seconds,
 }
 
-pub(super) const AGE_BANDS: [AgeBand; 3] = [
-    AgeBand {
+pub(super) const PAID_ROW_AGE_BANDS: [PaidRowAgeBand; 3] = [
+    PaidRowAgeBand {
         youngest: Seconds(0),
-        oldest: Seconds(3 * DAY),
-        every: LONGEST_PAUSE,
+        oldest: Seconds(3 * SECONDS_PER_DAY),
+        every: MAX_CHARGE_REFETCH_INTERVAL,
     },
-    AgeBand {
-        youngest: Seconds(3 * DAY),
-        oldest: Seconds(30 * DAY),
-        every: Seconds(3 * DAY),
+    PaidRowAgeBand {
+        youngest: Seconds(3 * SECONDS_PER_DAY),
+        oldest: Seconds(30 * SECONDS_PER_DAY),
+        every: Seconds(3 * SECONDS_PER_DAY),
     },
-    AgeBand {
-        youngest: Seconds(30 * DAY),
-        oldest: Seconds(120 * DAY),
-        every: Seconds(14 * DAY),
+    PaidRowAgeBand {
+        youngest: Seconds(30 * SECONDS_PER_DAY),
+        oldest: Seconds(120 * SECONDS_PER_DAY),
+        every: Seconds(14 * SECONDS_PER_DAY),
     },
 ];
 
-/// The most paid rows of one band that a round reads again.
-const PAID_PER_ROUND: usize = 15;
+/// The maximum number of paid rows in one range of ages that a reconciliation round looks up again.
+const MAX_PAID_ROW_LOOKUPS_PER_ROUND: usize = 15;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "snake_case")]
-pub enum SelectedState {
+pub enum PaymentRowStateFilter {
     Paid,
     Unfinished,
     /// Unfinished, failed or cancelled.
@@ -56,23 +57,23 @@ pub enum SelectedState {
 
 /// Selects payment rows, newest first.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RowSelection {
-    pub state: SelectedState,
+pub struct PaymentRowSelection {
+    pub state: PaymentRowStateFilter,
     pub window: Window,
-    /// The last row that was read. It was made at the end of `window`.
+    /// The last row that was read, after which the selection continues. That row was created at the end of `window`.
     pub after: Option<PaymentId>,
     pub most: Option<usize>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RowToAsk {
+pub struct PaymentRowToLookUp {
     pub database: usize,
     pub row: PaymentRow,
 }
 
-/// The provider's response about one row.
+/// The provider's response to the look-up of one payment row.
 #[derive(Debug, Clone)]
-pub enum RowResponse {
+pub enum RowLookupResponse {
     Charges(Vec<Observed>),
     /// Nothing was found, as is usual for a checkout that nobody has tried to pay.
     Nothing,
@@ -83,7 +84,7 @@ pub enum RowResponse {
     Failed(String),
 }
 
-impl RowResponse {
+impl RowLookupResponse {
     pub fn charges(&self) -> &[Observed] {
         if let Self::Charges(charges) = self {
             charges
@@ -95,7 +96,7 @@ impl RowResponse {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum RowOutcome {
+enum RowLookupOutcome {
     /// A charge holds money or is under way, and nothing ties it to this row or its order.
     Unattributed,
     /// A charge holds money or is under way. It is tracked for as long as it may pay this row.
@@ -110,37 +111,38 @@ enum RowOutcome {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct RowAnswer {
+struct CachedRowLookup {
     at: Instant,
     stored_id: Option<ProviderRef>,
-    outcome: RowOutcome,
+    outcome: RowLookupOutcome,
 }
 
 /// One pass over the paid rows of an age band.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct PaidPass {
+struct PaidRowRecheckProgress {
     started_at: Instant,
     /// The last row that was read; `None` once the pass has ended.
     position: Option<(Instant, PaymentId)>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct AskedRows {
+pub(super) struct RowLookupHistory {
     /// The answers about rows that are not paid, by database.
-    answers: BTreeMap<usize, BTreeMap<PaymentId, RowAnswer>>,
+    answers: BTreeMap<usize, BTreeMap<PaymentId, CachedRowLookup>>,
     /// The passes, by the index of their age band.
-    passes: BTreeMap<usize, PaidPass>,
+    passes: BTreeMap<usize, PaidRowRecheckProgress>,
     /// Whether a paid row was found without its stored id. Only then does an empty response count.
     pub finds_by_reference: bool,
 }
 
-impl AskedRows {
+impl RowLookupHistory {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// Forgets the answers about all rows but these, and about those that now store another id.
-    pub fn keep_only(&mut self, database: usize, rows: &[PaymentRow]) {
+    /// Keeps only the cached look-ups of the given rows of a database. A look-up is also dropped if its row now stores
+    /// another provider id.
+    pub fn retain_lookups_of_rows(&mut self, database: usize, rows: &[PaymentRow]) {
         let ids: BTreeMap<_, _> = rows
             .iter()
             .map(|row| (&row.payment, &row.provider_ref))
@@ -149,34 +151,40 @@ impl AskedRows {
         answers.retain(|payment, answer| ids.get(payment) == Some(&&answer.stored_id));
     }
 
-    fn answer(&self, asked: &RowToAsk) -> Option<&RowAnswer> {
+    fn cached_lookup(&self, asked: &PaymentRowToLookUp) -> Option<&CachedRowLookup> {
         self.answers.get(&asked.database)?.get(&asked.row.payment)
     }
 
-    pub fn asked_at(&self, asked: &RowToAsk) -> Option<Instant> {
-        Some(self.answer(asked)?.at)
+    pub fn last_lookup_time(&self, asked: &PaymentRowToLookUp) -> Option<Instant> {
+        Some(self.cached_lookup(asked)?.at)
     }
 
-    /// Whether to ask about a row that is not paid. The pause grows with the row's age.
-    pub fn is_due(&self, asked: &RowToAsk, scope: &Scope, now: Instant) -> bool {
-        let Some(answer) = self.answer(asked) else {
+    /// Returns true if it is time to look up an unpaid row again. The interval between look-ups grows with the row's
+    /// age.
+    pub fn is_lookup_due(
+        &self,
+        asked: &PaymentRowToLookUp,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) -> bool {
+        let Some(answer) = self.cached_lookup(asked) else {
             return true;
         };
         let age = age(asked.row.created_at, answer.at);
         let mut pause = Seconds(age.0 / 4);
         if age <= scope.back {
-            pause = pause.min(LONGEST_PAUSE);
+            pause = pause.min(MAX_CHARGE_REFETCH_INTERVAL);
         }
-        let is_final = answer.outcome == RowOutcome::Ended && age >= DECLINE_FINAL_AFTER;
+        let is_final = answer.outcome == RowLookupOutcome::Ended && age >= DECLINE_FINAL_AFTER;
         !is_final && pause.after(answer.at) < now
     }
 
-    pub fn record(
+    pub fn record_response(
         &mut self,
-        asked: &RowToAsk,
-        response: &RowResponse,
+        asked: &PaymentRowToLookUp,
+        response: &RowLookupResponse,
         is_attributed: impl Fn(&Observed) -> bool,
-        scope: &Scope,
+        scope: &LiveReconciliationSettings,
         now: Instant,
     ) {
         let has_ended = |one: &Observed| matches!(one.class, Class::Failed | Class::Reversed);
@@ -184,16 +192,20 @@ impl AskedRows {
         let is_tied = |one: &Observed| is_unpaid(one) || is_attributed(one);
         let is_early = now < scope.capabilities.settle.after(asked.row.created_at);
         let outcome = match response {
-            RowResponse::Charges(all) if all.iter().all(has_ended) => RowOutcome::Ended,
-            RowResponse::Charges(all) if all.iter().all(is_unpaid) => RowOutcome::Payable,
-            RowResponse::Charges(all) if all.iter().all(is_tied) => RowOutcome::Tracked,
-            RowResponse::Charges(_) => RowOutcome::Unattributed,
-            RowResponse::Nothing if is_early => RowOutcome::TooEarly,
-            RowResponse::Nothing => RowOutcome::Nothing,
-            RowResponse::UnknownId | RowResponse::NotAsked => RowOutcome::NotKnown,
-            RowResponse::Failed(_) => return,
+            RowLookupResponse::Charges(all) if all.iter().all(has_ended) => RowLookupOutcome::Ended,
+            RowLookupResponse::Charges(all) if all.iter().all(is_unpaid) => {
+                RowLookupOutcome::Payable
+            }
+            RowLookupResponse::Charges(all) if all.iter().all(is_tied) => RowLookupOutcome::Tracked,
+            RowLookupResponse::Charges(_) => RowLookupOutcome::Unattributed,
+            RowLookupResponse::Nothing if is_early => RowLookupOutcome::TooEarly,
+            RowLookupResponse::Nothing => RowLookupOutcome::Nothing,
+            RowLookupResponse::UnknownId | RowLookupResponse::NotAsked => {
+                RowLookupOutcome::NotKnown
+            }
+            RowLookupResponse::Failed(_) => return,
         };
-        let answer = RowAnswer {
+        let answer = CachedRowLookup {
             at: now,
             stored_id: asked.row.provider_ref.clone(),
             outcome,
@@ -202,15 +214,21 @@ impl AskedRows {
         answers.insert(asked.row.payment.clone(), answer);
     }
 
-    /// Returns each answered payment with whether it has no money apart from the tracked charges, if that is known.
-    fn verdicts(&self, database: usize) -> impl Iterator<Item = (&PaymentId, Option<bool>)> {
+    /// Returns each payment that was looked up at the provider, with a flag that is true if it took no money apart from
+    /// the charges that reconciliation tracks. The flag is `None` if that is not known.
+    fn unpaid_status_by_payment(
+        &self,
+        database: usize,
+    ) -> impl Iterator<Item = (&PaymentId, Option<bool>)> {
         let answers = self.answers.get(&database).into_iter().flatten();
         answers.map(|(payment, answer)| {
             let is_unpaid = match answer.outcome {
-                RowOutcome::Unattributed => Some(false),
-                RowOutcome::Ended | RowOutcome::Payable | RowOutcome::Tracked => Some(true),
-                RowOutcome::Nothing => self.finds_by_reference.then_some(true),
-                RowOutcome::TooEarly | RowOutcome::NotKnown => None,
+                RowLookupOutcome::Unattributed => Some(false),
+                RowLookupOutcome::Ended | RowLookupOutcome::Payable | RowLookupOutcome::Tracked => {
+                    Some(true)
+                }
+                RowLookupOutcome::Nothing => self.finds_by_reference.then_some(true),
+                RowLookupOutcome::TooEarly | RowLookupOutcome::NotKnown => None,
             };
             (payment, is_unpaid)
         })
@@ -218,44 +236,54 @@ impl AskedRows {
 
     pub fn unpaid_payments(&self, database: usize) -> BTreeSet<PaymentId> {
         let unpaid = self
-            .verdicts(database)
+            .unpaid_status_by_payment(database)
             .filter(|(_, is_unpaid)| *is_unpaid == Some(true));
         unpaid.map(|(payment, _)| payment.clone()).collect()
     }
 
-    pub fn count_unknown(&self, database: usize) -> usize {
-        self.verdicts(database)
+    pub fn count_inconclusive_lookups(&self, database: usize) -> usize {
+        self.unpaid_status_by_payment(database)
             .filter(|(_, is_unpaid)| is_unpaid.is_none())
             .count()
     }
 
-    /// Returns the next paid rows of an age band, unless its last pass is recent enough.
-    pub fn paid_selection(&self, band: usize, now: Instant) -> Option<RowSelection> {
-        let ages = AGE_BANDS.get(band)?;
+    /// Selects the next paid rows to look up again in one range of ages, unless the last scan of that range is recent
+    /// enough.
+    pub fn next_paid_row_selection(
+        &self,
+        band: usize,
+        now: Instant,
+    ) -> Option<PaymentRowSelection> {
+        let ages = PAID_ROW_AGE_BANDS.get(band)?;
         let (to, after) = match self.passes.get(&band) {
-            Some(PaidPass {
+            Some(PaidRowRecheckProgress {
                 position: Some((at, payment)),
                 ..
             }) => (*at, Some(payment.clone())),
             Some(pass) if ages.every.after(pass.started_at) > now => return None,
             Some(_) | None => (ages.youngest.before(now), None),
         };
-        Some(RowSelection {
-            state: SelectedState::Paid,
+        Some(PaymentRowSelection {
+            state: PaymentRowStateFilter::Paid,
             window: Window {
                 from: ages.oldest.before(now),
                 to,
             },
             after,
-            most: Some(PAID_PER_ROUND),
+            most: Some(MAX_PAID_ROW_LOOKUPS_PER_ROUND),
         })
     }
 
-    /// Moves a band's position past the rows that each database returned.
-    pub fn advance(&mut self, band: usize, databases: &[Vec<PaymentRow>], now: Instant) {
+    /// Moves the scan position of one range of ages past the paid rows that each database returned.
+    pub fn advance_paid_row_cursor(
+        &mut self,
+        band: usize,
+        databases: &[Vec<PaymentRow>],
+        now: Instant,
+    ) {
         let last_rows = databases
             .iter()
-            .filter_map(|rows| rows.get(PAID_PER_ROUND - 1));
+            .filter_map(|rows| rows.get(MAX_PAID_ROW_LOOKUPS_PER_ROUND - 1));
         let position = last_rows
             .map(|row| (row.created_at, row.payment.clone()))
             .max();
@@ -267,7 +295,7 @@ impl AskedRows {
             let started_at = running.map_or(now, |pass| pass.started_at);
             self.passes.insert(
                 band,
-                PaidPass {
+                PaidRowRecheckProgress {
                     started_at,
                     position,
                 },

@@ -2,64 +2,65 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::time::{Instant, Seconds, spoken, stamp};
+use crate::time::{Instant, Seconds, format_duration_for_prose, format_timestamp};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Capabilities {
-    /// The list of charges by time, if the provider has one.
-    pub list: Option<ListTerms>,
+pub struct ListingCapabilities {
+    /// The properties of the provider's list of charges by time, if it has such a list.
+    pub list: Option<ChargeListProperties>,
     /// Whether refunds and disputes are listed by their own time.
     pub lists_changes: bool,
-    /// How long a charge may take to appear in a look-up.
+    /// How long a new charge may take to appear in a provider look-up.
     pub settle: Seconds,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ListTerms {
-    /// How far the list is always behind. Its newer part is not asked for.
+pub struct ChargeListProperties {
+    /// The time by which the provider's list always lags. Charges newer than this are not requested.
     pub lag: Seconds,
     /// How long a charge may take to appear in a list that is not strongly consistent.
     pub index_delay: Seconds,
-    /// How far back the list may be read, if that is limited.
+    /// How far back the provider's list of charges may be read, if that is limited.
     pub history: Option<Seconds>,
-    pub items: ListItems,
-    pub selected_by: SelectedBy,
+    pub items: ListedChargeCompleteness,
+    pub selected_by: ChargeListTimeField,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ListItems {
+pub enum ListedChargeCompleteness {
     Whole,
-    /// The items lack ids, refunds or disputes, so a charge is read by its id before it becomes a finding.
+    /// The listed charges lack ids, refunds or disputes, so a charge is read by its id before it is reported as a
+    /// mismatch.
     Abridged,
 }
 
-/// The time of a charge that decides in which period it is listed.
+/// The timestamp of a charge that decides in which period the provider lists it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SelectedBy {
+pub enum ChargeListTimeField {
     Creation,
     LastUpdate,
 }
 
-impl ListTerms {
-    /// Returns the age from which every charge is in the list.
-    pub fn longest_delay(self) -> Seconds {
+impl ChargeListProperties {
+    /// Returns the longest time that a charge can take to appear in the list.
+    pub fn longest_listing_delay(self) -> Seconds {
         self.lag.max(self.index_delay)
     }
 }
 
-impl Capabilities {
-    pub(super) fn lag(self) -> Seconds {
+impl ListingCapabilities {
+    pub(super) fn list_lag(self) -> Seconds {
         self.list.map_or(Seconds(0), |list| list.lag)
     }
 
-    pub(super) fn is_abridged(self) -> bool {
+    pub(super) fn lists_partial_charge_data(self) -> bool {
         self.list
-            .is_some_and(|list| list.items == ListItems::Abridged)
+            .is_some_and(|list| list.items == ListedChargeCompleteness::Abridged)
     }
 
-    pub(super) fn selects_by_update(self) -> bool {
+    pub(super) fn lists_by_update_time(self) -> bool {
         self.list
-            .is_some_and(|list| list.selected_by == SelectedBy::LastUpdate)
+            .is_some_and(|list| list.selected_by == ChargeListTimeField::LastUpdate)
     }
 }
 
@@ -67,7 +68,7 @@ impl Capabilities {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub enum Gap {
+pub enum ReconciliationBlindSpot {
     NewestCharges { since: Instant, lag: Seconds },
     LateChanges,
     NoList,
@@ -75,13 +76,13 @@ pub enum Gap {
     RefusedList { name: String },
 }
 
-impl Gap {
+impl ReconciliationBlindSpot {
     pub fn describe(&self) -> String {
         match self {
             Self::NewestCharges { since, lag } => format!(
                 "charges since {} (the list is {} behind)",
-                stamp(*since),
-                spoken(*lag)
+                format_timestamp(*since),
+                format_duration_for_prose(*lag)
             ),
             Self::NoList => "charges that no payment names, and the newest changes of paid \
                              payments (there is no list by time)"

@@ -6,14 +6,15 @@ use serde::{Deserialize, Serialize};
 use crate::query::Window;
 use crate::time::Instant;
 
-/// The maximum number of intervals. The oldest are dropped, and compared again if they are needed.
-const MOST_INTERVALS: usize = 32;
+/// The maximum number of reconciled time intervals that are kept. The oldest are dropped, and compared again if they
+/// are needed.
+const MAX_COVERAGE_INTERVALS: usize = 32;
 
 /// Disjoint time intervals, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Coverage(Vec<Window>);
+pub(super) struct CoveredTimeIntervals(Vec<Window>);
 
-impl Coverage {
+impl CoveredTimeIntervals {
     pub fn add(&mut self, mut added: Window) {
         self.0.retain(|known| {
             let touches = known.from <= added.to && added.from <= known.to;
@@ -25,11 +26,12 @@ impl Coverage {
         });
         self.0.push(added);
         self.0.sort_by_key(|window| window.from);
-        self.0.drain(..self.0.len().saturating_sub(MOST_INTERVALS));
+        self.0
+            .drain(..self.0.len().saturating_sub(MAX_COVERAGE_INTERVALS));
     }
 
-    /// Forgets everything outside `kept`.
-    pub fn clip(&mut self, kept: Window) {
+    /// Forgets all covered time outside the window `kept`.
+    pub fn clip_to_window(&mut self, kept: Window) {
         self.0.retain_mut(|known| {
             known.from = known.from.max(kept.from);
             known.to = known.to.min(kept.to);
@@ -37,12 +39,12 @@ impl Coverage {
         });
     }
 
-    pub fn newest(&self) -> Option<Window> {
+    pub fn newest_interval(&self) -> Option<Window> {
         self.0.last().copied()
     }
 
-    /// Returns how much of `wanted` is not covered.
-    pub fn uncovered(&self, wanted: Window) -> TimeDelta {
+    /// Returns how much of the time window `wanted` is not covered.
+    pub fn uncovered_duration(&self, wanted: Window) -> TimeDelta {
         let length = |from: Instant, to: Instant| (to - from).max(TimeDelta::zero());
         let overlap = |known: &Window| length(known.from.max(wanted.from), known.to.min(wanted.to));
         length(wanted.from, wanted.to) - self.0.iter().map(overlap).sum::<TimeDelta>()
@@ -73,8 +75,8 @@ impl Coverage {
     }
 }
 
-/// Joins the windows that touch, and returns them newest first.
-pub fn union(windows: impl IntoIterator<Item = Window>) -> Vec<Window> {
+/// Joins the time windows that touch or overlap, and returns them newest first.
+pub fn merge_touching_windows(windows: impl IntoIterator<Item = Window>) -> Vec<Window> {
     let mut windows: Vec<Window> = windows.into_iter().collect();
     windows.sort_by_key(|window| std::cmp::Reverse(window.to));
     windows.dedup_by(|older, newer| {
@@ -87,8 +89,8 @@ pub fn union(windows: impl IntoIterator<Item = Window>) -> Vec<Window> {
     windows
 }
 
-/// Everything up to `to`.
-pub(super) fn until(to: Instant) -> Window {
+/// Returns the window from the earliest possible time up to `to`.
+pub(super) fn window_ending_at(to: Instant) -> Window {
     Window {
         from: Instant::MIN_UTC,
         to,
@@ -109,18 +111,21 @@ mod tests {
 
     #[test]
     fn gaps_are_named_newest_first_until_none_is_left() {
-        let mut coverage = Coverage::default();
+        let mut coverage = CoveredTimeIntervals::default();
         coverage.add(window(20, 40));
         coverage.add(window(60, 80));
-        assert_eq!(coverage.uncovered(window(30, 100)).num_seconds(), 40);
+        assert_eq!(
+            coverage.uncovered_duration(window(30, 100)).num_seconds(),
+            40
+        );
         let mut gaps = Vec::new();
         while let Some(gap) = coverage.newest_gap(window(10, 100)) {
             gaps.push(gap);
             coverage.add(gap);
         }
         assert_eq!(gaps, [window(80, 100), window(40, 60), window(10, 20)]);
-        assert_eq!(coverage.newest(), Some(window(10, 100)));
-        coverage.clip(window(0, 50));
+        assert_eq!(coverage.newest_interval(), Some(window(10, 100)));
+        coverage.clip_to_window(window(0, 50));
         assert_eq!(coverage.newest_gap(window(10, 100)), Some(window(50, 100)));
     }
 }

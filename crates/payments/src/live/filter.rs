@@ -4,31 +4,33 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::key_text;
-use crate::links::LinkFields;
+use super::join_length_prefixed;
+use crate::links::ChargeMetadataFields;
 
 /// Patterns by field name, such as `metadata.app`. A pattern is a value, or the beginning of one followed by `*`.
-type Patterns = BTreeMap<String, Vec<String>>;
+type PatternsByField = BTreeMap<String, Vec<String>>;
 
 /// `compare_only` and `compare_except` of the policy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChargeFilter {
     /// A charge is ours only if each of these fields matches.
-    pub only: Patterns,
+    pub only: PatternsByField,
     /// A charge is not ours if any of these fields matches.
-    pub except: Patterns,
+    pub except: PatternsByField,
 }
 
 impl ChargeFilter {
-    /// Returns a text that changes only when the filter does.
-    pub fn identity(&self) -> String {
-        key_text([&self.only, &self.except].map(|patterns| {
+    /// Returns a text that changes only when the charge filter does.
+    pub fn fingerprint_text(&self) -> String {
+        join_length_prefixed([&self.only, &self.except].map(|patterns| {
             let fields = patterns.iter();
-            key_text(fields.flat_map(|(field, values)| [field.clone(), key_text(values)]))
+            join_length_prefixed(
+                fields.flat_map(|(field, values)| [field.clone(), join_length_prefixed(values)]),
+            )
         }))
     }
 
-    pub fn accepts(&self, fields: &LinkFields) -> bool {
+    pub fn accepts(&self, fields: &ChargeMetadataFields) -> bool {
         let matches = |(field, patterns): (&String, &Vec<String>)| {
             fields.get(field).is_some_and(|value| {
                 patterns

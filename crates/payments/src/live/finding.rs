@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
 use crate::money::Money;
-use crate::rule::Breach;
+use crate::rule::RuleViolation;
 use crate::settlement::Break;
 use crate::time::Instant;
 
@@ -40,7 +40,7 @@ pub enum FindingKind {
 }
 
 impl FindingKind {
-    /// The words that follow a count of such findings.
+    /// Returns the words that follow a count of such reconciliation findings, such as `charged twice`.
     pub fn label(self) -> &'static str {
         match self {
             Self::NotRecorded => "charged and not recorded",
@@ -58,8 +58,8 @@ impl FindingKind {
         }
     }
 
-    /// The rule that reports it.
-    pub fn rule(self) -> &'static str {
+    /// Returns the id of the rule that reports this kind of finding.
+    pub fn rule_id(self) -> &'static str {
         match self {
             Self::NotRecorded => "P1",
             Self::ChargedTwice => "P2",
@@ -79,15 +79,16 @@ impl FindingKind {
 /// that a finding that gets worse is raised again.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct FindingKey(String);
+pub struct FindingAcknowledgementKey(String);
 
-impl FindingKey {
+impl FindingAcknowledgementKey {
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 
-    /// The key of a settlement report's mismatch is the id that the console shows for it.
-    pub fn of_mismatch(mismatch: &Break) -> Self {
+    /// Returns the acknowledgement key for a mismatch in a settlement report, which is the id that the console shows
+    /// for that mismatch.
+    pub fn for_settlement_break(mismatch: &Break) -> Self {
         Self(format!("rb_{}", mismatch.number))
     }
 
@@ -96,7 +97,7 @@ impl FindingKey {
     }
 }
 
-impl fmt::Display for FindingKey {
+impl fmt::Display for FindingAcknowledgementKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
@@ -122,24 +123,25 @@ pub struct Finding {
 }
 
 impl Finding {
-    pub fn key(&self) -> FindingKey {
+    pub fn acknowledgement_key(&self) -> FindingAcknowledgementKey {
         let minor = self.money.as_ref().map_or(0, |money| money.minor);
-        FindingKey(format!(
+        FindingAcknowledgementKey(format!(
             "{}:{}:{}:{minor}",
             self.provider, self.kind, self.charge
         ))
     }
 
-    /// Returns the id of its record. A charge without a row is identified by its provider and its own id.
+    /// Returns the id of the idempotency record that the mismatch concerns. A charge without a payment row is
+    /// identified by its provider and its own id.
     pub fn record_id(&self) -> RecordId {
         let of_charge = || RecordId::new(self.provider.as_str(), self.charge.as_str());
         self.record.clone().unwrap_or_else(of_charge)
     }
 
-    /// Converts the finding into a rule violation.
-    pub fn breach(&self) -> Breach {
+    /// Converts the reconciliation finding into a rule violation.
+    pub fn to_rule_violation(&self) -> RuleViolation {
         let id = self.record_id();
-        Breach {
+        RuleViolation {
             scope: Some(id.scope),
             key: Some(id.key),
             order: self.order.clone(),

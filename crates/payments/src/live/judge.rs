@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::capabilities::Capabilities;
+use super::capabilities::ListingCapabilities;
 use super::finding::{Finding, FindingKind};
-use super::rows::{Matches, PaymentRow, RowMatch, RowState, Tie};
-use super::tracked::{ChargeId, Presence, Purchase, Source, Tracked};
+use super::rows::{
+    ChargeRowMatch, DatabaseRowMatches, PaymentRow, PaymentRowState, RowMatchStrength,
+};
+use super::tracked::{ChargeFetchMethod, ChargeId, PresenceAtProvider, Purchase, TrackedCharge};
 use crate::evidence::Class;
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::money::Money;
@@ -15,29 +17,34 @@ mod holds;
 
 /// The largest amount, in minor units, that counts as a card verification when the order has
 /// another charge at least ten times as large.
-const VERIFICATION: i64 = 200;
+const MAX_CARD_VERIFICATION_AMOUNT: i64 = 200;
 
 /// The purchase that a charge belongs to, according to its ids.
-pub(super) enum Owner<'m> {
-    Purchase(Owned<'m>),
+pub(super) enum ChargeAttribution<'m> {
+    Purchase(MatchedPurchase<'m>),
     Nobody,
-    /// It may belong to a database that cannot be read.
+    /// The charge may belong to a database that cannot be read.
     NotKnown,
-    /// Several databases have an order with its id, and one has a paid row that stores no id.
+    /// Several databases have an order with the id on the charge, and one of them has a paid row that stores no
+    /// provider id.
     SomePaidRow,
 }
 
-pub(super) struct Owned<'m> {
+pub(super) struct MatchedPurchase<'m> {
     pub purchase: Purchase,
-    /// The row that matches the charge most strongly.
-    pub best: &'m RowMatch,
-    /// All rows of the purchase.
-    pub rows: Vec<&'m RowMatch>,
+    /// The payment row that matches the charge most strongly.
+    pub best: &'m ChargeRowMatch,
+    /// All payment rows of the purchase.
+    pub rows: Vec<&'m ChargeRowMatch>,
 }
 
-/// Returns the owner of each of `count` charges. `None` stands for a database that cannot be read.
-pub(super) fn owners(count: usize, databases: &[Option<Matches>]) -> Vec<Owner<'_>> {
-    let mut hits: Vec<Vec<(usize, &RowMatch)>> = vec![Vec::new(); count];
+/// Returns the purchase that each of `count` charges belongs to. `None` in `databases` stands for a database that
+/// cannot be read.
+pub(super) fn attribute_charges_to_purchases(
+    count: usize,
+    databases: &[Option<DatabaseRowMatches>],
+) -> Vec<ChargeAttribution<'_>> {
+    let mut hits: Vec<Vec<(usize, &ChargeRowMatch)>> = vec![Vec::new(); count];
     for (database, matches) in databases.iter().enumerate() {
         for hit in matches.iter().flat_map(|matches| &matches.rows) {
             if let Some(of_charge) = hits.get_mut(hit.charge) {
@@ -45,48 +52,55 @@ pub(super) fn owners(count: usize, databases: &[Option<Matches>]) -> Vec<Owner<'
             }
         }
     }
-    hits.iter().map(|hits| owner(hits, databases)).collect()
+    hits.iter()
+        .map(|hits| attribute_one_charge(hits, databases))
+        .collect()
 }
 
-fn owner<'m>(hits: &[(usize, &'m RowMatch)], databases: &[Option<Matches>]) -> Owner<'m> {
-    let could_record = |hit: &RowMatch| {
-        hit.row.was_paid() && (hit.tie == Tie::Stored || hit.row.provider_ref.is_none())
+fn attribute_one_charge<'m>(
+    hits: &[(usize, &'m ChargeRowMatch)],
+    databases: &[Option<DatabaseRowMatches>],
+) -> ChargeAttribution<'m> {
+    let could_record = |hit: &ChargeRowMatch| {
+        hit.row.was_paid()
+            && (hit.tie == RowMatchStrength::Stored || hit.row.provider_ref.is_none())
     };
     let best = hits.iter().max_by_key(|(_, hit)| {
-        let is_unfinished = hit.row.state == RowState::Unfinished;
+        let is_unfinished = hit.row.state == PaymentRowState::Unfinished;
         (hit.tie, could_record(hit), is_unfinished)
     });
-    let is_sure = best.is_some_and(|(_, hit)| hit.tie >= Tie::PaymentAndOrder);
+    let is_sure = best.is_some_and(|(_, hit)| hit.tie >= RowMatchStrength::PaymentAndOrder);
     if !is_sure && databases.iter().any(Option::is_none) {
-        return Owner::NotKnown;
+        return ChargeAttribution::NotKnown;
     }
     let Some(&(database, best)) = best else {
-        return Owner::Nobody;
+        return ChargeAttribution::Nobody;
     };
-    let is_rival = |(other, hit): &(usize, &RowMatch)| *other != database && hit.tie == best.tie;
-    if best.tie != Tie::Stored && hits.iter().any(is_rival) {
+    let is_rival =
+        |(other, hit): &(usize, &ChargeRowMatch)| *other != database && hit.tie == best.tie;
+    if best.tie != RowMatchStrength::Stored && hits.iter().any(is_rival) {
         return if could_record(best) {
-            Owner::SomePaidRow
+            ChargeAttribution::SomePaidRow
         } else {
-            Owner::Nobody
+            ChargeAttribution::Nobody
         };
     }
     let matches = databases.get(database).and_then(Option::as_ref);
     let order = best.row.order.as_ref();
     let order = order.filter(|_| matches.is_some_and(|matches| matches.paid_once));
     // Where an order is paid many times, its id does not tell which of its payments a charge is for.
-    if order.is_none() && best.tie <= Tie::Order {
+    if order.is_none() && best.tie <= RowMatchStrength::Order {
         return if could_record(best) {
-            Owner::SomePaidRow
+            ChargeAttribution::SomePaidRow
         } else {
-            Owner::Nobody
+            ChargeAttribution::Nobody
         };
     }
-    let belongs = |hit: &RowMatch| match order {
+    let belongs = |hit: &ChargeRowMatch| match order {
         Some(order) => hit.row.order.as_ref() == Some(order),
         None => hit.row.payment == best.row.payment,
     };
-    Owner::Purchase(Owned {
+    ChargeAttribution::Purchase(MatchedPurchase {
         purchase: match order {
             Some(order) => Purchase::Order(database, order.clone()),
             None => Purchase::Payment(database, best.row.payment.clone()),
@@ -100,14 +114,14 @@ fn owner<'m>(hits: &[(usize, &'m RowMatch)], databases: &[Option<Matches>]) -> O
     })
 }
 
-impl Owned<'_> {
-    /// Whether the charge matches the purchase's only paid row, and so needs no further tracking.
-    pub fn agrees_with(&self, charge: &Tracked) -> bool {
-        let is_paid = |hit: &&&RowMatch| hit.row.state == RowState::Paid;
+impl MatchedPurchase<'_> {
+    /// Whether the charge matches the purchase's only paid row, so that reconciliation need not track it any further.
+    pub fn agrees_with_charge(&self, charge: &TrackedCharge) -> bool {
+        let is_paid = |hit: &&&ChargeRowMatch| hit.row.state == PaymentRowState::Paid;
         charge.charge.class == Class::Succeeded
             && self.best.row.was_paid()
             && self.rows.iter().filter(is_paid).count() <= 1
-            && mismatch(charge, self.best).is_none()
+            && mismatch_with_recorded_row(charge, self.best).is_none()
     }
 }
 
@@ -116,7 +130,7 @@ impl Owned<'_> {
     clippy::large_enum_variant,
     reason = "most kept charges have a finding, so a box would save nothing"
 )]
-pub(super) enum Outcome {
+pub(super) enum ChargeComparisonOutcome {
     /// The charge agrees with our rows and is no longer tracked.
     Agrees,
     /// Data for the comparison is missing, so the previous result still applies.
@@ -130,63 +144,73 @@ pub(super) enum Outcome {
 }
 
 #[derive(Default)]
-pub(super) struct Judgement {
+pub(super) struct ChargeComparisonResults {
     /// The outcome of each charge, keyed by its index.
-    pub outcomes: BTreeMap<usize, Outcome>,
-    /// Stored ids whose charges have to be read before an order can be judged.
+    pub outcomes: BTreeMap<usize, ChargeComparisonOutcome>,
+    /// The provider ids in our rows whose charges have to be fetched before an order can be compared.
     pub wanted: Vec<ChargeId>,
 }
 
-pub(super) struct Judge<'j> {
+pub(super) struct ChargeComparer<'j> {
     pub provider: &'j ProviderName,
     /// Whether a row's payment method is this provider's.
     pub is_ours: &'j dyn Fn(&str) -> bool,
     pub now: Instant,
-    /// The start of the window. An older charge without a row raises no new finding, because its
-    /// row may have been archived.
+    /// The start of the reconciliation window. An older charge without a row raises no new finding, because its row may
+    /// have been archived.
     pub since: Instant,
-    /// The time since which this round has listed every charge.
+    /// The time since which this reconciliation round has listed every charge.
     pub listed_since: Option<Instant>,
     /// The number of stored ids that have not been fetched yet. Any of them may be an alias of a
     /// charge that seems to have no row.
     pub unread_ids: usize,
-    pub capabilities: Capabilities,
+    pub capabilities: ListingCapabilities,
 }
 
-/// A charge within its purchase.
-struct Member<'m> {
+/// A charge of one purchase, together with the payment rows that match it.
+struct ChargeWithMatchingRows<'m> {
     index: usize,
-    charge: &'m Tracked,
-    best: &'m RowMatch,
-    /// The paid row that records it.
-    recorded: Option<&'m RowMatch>,
+    charge: &'m TrackedCharge,
+    best: &'m ChargeRowMatch,
+    /// The paid row that records the charge.
+    recorded: Option<&'m ChargeRowMatch>,
 }
 
-type Disagreement = (FindingKind, Option<Money>, String);
+type MismatchDetails = (FindingKind, Option<Money>, String);
 
-impl Judge<'_> {
-    pub fn judge(&self, charges: &[&Tracked], databases: &[Option<Matches>]) -> Judgement {
-        let mut judgement = Judgement::default();
-        let mut purchases: BTreeMap<Purchase, (Vec<Member<'_>>, Vec<&RowMatch>)> = BTreeMap::new();
-        let owners = owners(charges.len(), databases);
+impl ChargeComparer<'_> {
+    pub fn compare_charges_with_rows(
+        &self,
+        charges: &[&TrackedCharge],
+        databases: &[Option<DatabaseRowMatches>],
+    ) -> ChargeComparisonResults {
+        let mut judgement = ChargeComparisonResults::default();
+        let mut purchases: BTreeMap<
+            Purchase,
+            (Vec<ChargeWithMatchingRows<'_>>, Vec<&ChargeRowMatch>),
+        > = BTreeMap::new();
+        let owners = attribute_charges_to_purchases(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
             let outcome = match owner {
-                Owner::NotKnown => Outcome::Unchanged,
-                Owner::SomePaidRow => Outcome::Agrees,
-                Owner::Nobody if charge.is_filtered => Outcome::Agrees,
-                Owner::Purchase(owned) if charge.is_filtered && owned.best.tie != Tie::Stored => {
-                    Outcome::Agrees
+                ChargeAttribution::NotKnown => ChargeComparisonOutcome::Unchanged,
+                ChargeAttribution::SomePaidRow => ChargeComparisonOutcome::Agrees,
+                ChargeAttribution::Nobody if charge.is_filtered => ChargeComparisonOutcome::Agrees,
+                ChargeAttribution::Purchase(owned)
+                    if charge.is_filtered && owned.best.tie != RowMatchStrength::Stored =>
+                {
+                    ChargeComparisonOutcome::Agrees
                 }
-                Owner::Nobody => self.unattributed(charge),
-                Owner::Purchase(owned) => {
+                ChargeAttribution::Nobody => self.evaluate_unattributed_charge(charge),
+                ChargeAttribution::Purchase(owned) => {
                     let best = owned.best;
                     let (members, rows) = purchases.entry(owned.purchase).or_default();
                     rows.extend(owned.rows);
-                    members.push(Member {
+                    members.push(ChargeWithMatchingRows {
                         index,
                         charge,
                         best,
-                        recorded: (best.tie == Tie::Stored && best.row.was_paid()).then_some(best),
+                        recorded: (best.tie == RowMatchStrength::Stored && best.row.was_paid())
+                            .then_some(best),
                     });
                     continue;
                 }
@@ -200,31 +224,32 @@ impl Judge<'_> {
         for (purchase, (members, mut rows)) in purchases {
             rows.sort_by_key(|hit| (&hit.row.payment, -hit.recorded_refunds));
             rows.dedup_by_key(|hit| &hit.row.payment);
-            self.purchase(&purchase, members, &rows, &at_hand, &mut judgement);
+            self.compare_charges_of_purchase(&purchase, members, &rows, &at_hand, &mut judgement);
         }
         judgement
     }
 
     /// Evaluates a charge that matches no order. Such a charge is never reported as a double
     /// charge.
-    fn unattributed(&self, charge: &Tracked) -> Outcome {
-        let is_relevant = charge.presence == Presence::Found
-            && (charge.holds_money() || charge.is_under_way())
+    fn evaluate_unattributed_charge(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
+        let is_relevant = charge.presence == PresenceAtProvider::Found
+            && (charge.has_unrefunded_amount() || charge.may_still_take_money())
             && (charge.made_at() >= self.since || charge.finding.is_some());
         if !is_relevant {
-            return Outcome::Agrees;
+            return ChargeComparisonOutcome::Agrees;
         }
-        let waits = charge.is_young(self.now) || (self.unread_ids > 0 && charge.finding.is_none());
-        let finding = (charge.holds_money() && !waits).then(|| {
+        let waits = charge.is_within_grace_period(self.now)
+            || (self.unread_ids > 0 && charge.finding.is_none());
+        let finding = (charge.has_unrefunded_amount() && !waits).then(|| {
             let detail = "no payment in our database has this charge's id, reference or order";
             let what = (
                 FindingKind::NotRecorded,
-                Some(charge.taken()),
+                Some(charge.captured_amount()),
                 detail.into(),
             );
-            self.finding(charge, None, what)
+            self.build_mismatch_finding(charge, None, what)
         });
-        Outcome::Kept {
+        ChargeComparisonOutcome::Kept {
             purchase: None,
             finding,
             may_pay: Vec::new(),
@@ -232,108 +257,124 @@ impl Judge<'_> {
         }
     }
 
-    fn purchase<'m>(
+    fn compare_charges_of_purchase<'m>(
         &self,
         purchase: &Purchase,
-        mut members: Vec<Member<'m>>,
-        rows: &[&'m RowMatch],
+        mut members: Vec<ChargeWithMatchingRows<'m>>,
+        rows: &[&'m ChargeRowMatch],
         at_hand: &BTreeSet<&ProviderRef>,
-        judgement: &mut Judgement,
+        judgement: &mut ChargeComparisonResults,
     ) {
-        let paid: Vec<&RowMatch> = rows
+        let paid: Vec<&ChargeRowMatch> = rows
             .iter()
             .copied()
             .filter(|hit| hit.row.was_paid() && (self.is_ours)(&hit.row.method))
             .collect();
-        let wanted = unread_charges(&members, &paid, at_hand);
+        let wanted = charge_ids_to_fetch(&members, &paid, at_hand);
         if !wanted.is_empty() {
             judgement.wanted.extend(wanted);
-            let unchanged = members.iter().map(|one| (one.index, Outcome::Unchanged));
+            let unchanged = members
+                .iter()
+                .map(|one| (one.index, ChargeComparisonOutcome::Unchanged));
             judgement.outcomes.extend(unchanged);
             return;
         }
-        assign_rows_without_id(&mut members, &paid);
+        pair_idless_rows_with_charges(&mut members, &paid);
         // The charge that pays the order comes first: a recorded one, else the oldest.
         members.sort_by_key(|one| {
             let is_recorded = one.recorded.is_some();
             (
-                !one.charge.holds_money(),
+                !one.charge.has_unrefunded_amount(),
                 !is_recorded,
                 one.charge.made_at(),
             )
         });
-        let mut disagreements: Vec<Option<Disagreement>> = members
+        let mut disagreements: Vec<Option<MismatchDetails>> = members
             .iter()
-            .map(|one| self.disagreement(purchase, one, &members))
+            .map(|one| self.find_charge_mismatch(purchase, one, &members))
             .collect();
-        merge_replaced_charge(&members, &mut disagreements);
+        merge_replaced_charge_findings(&members, &mut disagreements);
         for (one, disagreement) in members.iter().zip(&mut disagreements) {
             if disagreement.is_none() {
-                *disagreement = holds::disagreement(one, &members, rows, self.now);
+                *disagreement = holds::find_auth_hold_mismatch(one, &members, rows, self.now);
             }
         }
 
-        let may_pay = |one: &Member<'_>| -> Vec<PaymentId> {
-            let is_open = one.charge.holds_money() || one.charge.is_under_way();
+        let may_pay = |one: &ChargeWithMatchingRows<'_>| -> Vec<PaymentId> {
+            let is_open = one.charge.has_unrefunded_amount() || one.charge.may_still_take_money();
             let unfinished = rows.iter().filter(|hit| {
-                is_open && one.recorded.is_none() && hit.row.state == RowState::Unfinished
+                is_open && one.recorded.is_none() && hit.row.state == PaymentRowState::Unfinished
             });
             unfinished.map(|hit| hit.row.payment.clone()).collect()
         };
         let is_watched = disagreements.iter().any(Option::is_some)
             || members
                 .iter()
-                .any(|one| self.needs_watching(one) || !may_pay(one).is_empty());
+                .any(|one| self.must_keep_tracking_charge(one) || !may_pay(one).is_empty());
         for (one, disagreement) in members.iter().zip(disagreements) {
-            let row = (purchase.database(), &one.recorded.unwrap_or(one.best).row);
+            let row = (
+                purchase.database_index(),
+                &one.recorded.unwrap_or(one.best).row,
+            );
             let outcome = if is_watched {
-                Outcome::Kept {
+                ChargeComparisonOutcome::Kept {
                     purchase: Some(purchase.clone()),
-                    finding: disagreement.map(|what| self.finding(one.charge, Some(row), what)),
+                    finding: disagreement
+                        .map(|what| self.build_mismatch_finding(one.charge, Some(row), what)),
                     may_pay: may_pay(one),
-                    is_placed_hold: holds::is_placed(one, rows),
+                    is_placed_hold: holds::is_auth_hold_of_placed_order(one, rows),
                 }
             } else {
-                Outcome::Agrees
+                ChargeComparisonOutcome::Agrees
             };
             judgement.outcomes.insert(one.index, outcome);
         }
     }
 
-    fn needs_watching(&self, one: &Member<'_>) -> bool {
+    fn must_keep_tracking_charge(&self, one: &ChargeWithMatchingRows<'_>) -> bool {
         let charge = one.charge;
-        if charge.presence == Presence::UnknownId {
+        if charge.presence == PresenceAtProvider::UnknownId {
             return false;
         }
         // A row without an id may have been paid by a second charge that has not been listed yet.
-        let is_assumed = one.recorded.is_some_and(|hit| hit.tie != Tie::Stored);
+        let is_assumed = one
+            .recorded
+            .is_some_and(|hit| hit.tie != RowMatchStrength::Stored);
         // Some providers without a list call an abandoned checkout pending for ever.
         let is_given_up = self.capabilities.list.is_none()
             && one.recorded.is_none()
             && charge.made_at() < self.since;
-        (charge.is_under_way() && !is_given_up)
+        (charge.may_still_take_money() && !is_given_up)
             || matches!(charge.charge.class, Class::Refunding | Class::Disputed)
-            || (charge.holds_money() && charge.is_young(self.now) && one.recorded.is_none())
+            || (charge.has_unrefunded_amount()
+                && charge.is_within_grace_period(self.now)
+                && one.recorded.is_none())
             || (is_assumed && self.listed_since.is_none())
     }
 
-    fn disagreement(
+    fn find_charge_mismatch(
         &self,
         purchase: &Purchase,
-        one: &Member<'_>,
-        members: &[Member<'_>],
-    ) -> Option<Disagreement> {
+        one: &ChargeWithMatchingRows<'_>,
+        members: &[ChargeWithMatchingRows<'_>],
+    ) -> Option<MismatchDetails> {
         let charge = one.charge;
-        if one.recorded.is_none() && (!charge.holds_money() || charge.is_young(self.now)) {
+        if one.recorded.is_none()
+            && (!charge.has_unrefunded_amount() || charge.is_within_grace_period(self.now))
+        {
             return None;
         }
         let first = members.first().filter(|first| first.index != one.index);
         if let Some(first) = first
             && matches!(purchase, Purchase::Order(..))
-            && is_double(first, one)
+            && is_duplicate_charge(first, one)
         {
             let detail = format!("the order is already paid by {}", first.charge.id());
-            return Some((FindingKind::ChargedTwice, Some(charge.taken()), detail));
+            return Some((
+                FindingKind::ChargedTwice,
+                Some(charge.captured_amount()),
+                detail,
+            ));
         }
         let Some(recorded) = one.recorded else {
             let row = &one.best.row;
@@ -342,28 +383,34 @@ impl Judge<'_> {
             } else {
                 format!("payment {} is not paid in our database", row.payment)
             };
-            return Some((FindingKind::NotRecorded, Some(charge.taken()), detail));
+            return Some((
+                FindingKind::NotRecorded,
+                Some(charge.captured_amount()),
+                detail,
+            ));
         };
-        if charge.presence == Presence::UnknownId && !(self.is_ours)(&recorded.row.method) {
+        if charge.presence == PresenceAtProvider::UnknownId && !(self.is_ours)(&recorded.row.method)
+        {
             return None;
         }
         // A row without an id may have been paid by a charge from another period, which matched and
         // is no longer tracked.
-        let is_only_candidate = recorded.tie == Tie::Stored
-            || charge.holds_money()
+        let is_only_candidate = recorded.tie == RowMatchStrength::Stored
+            || charge.has_unrefunded_amount()
             || charge.finding.is_some()
-            || ((charge.source == Source::List || self.capabilities.is_abridged())
+            || ((charge.source == ChargeFetchMethod::List
+                || self.capabilities.lists_partial_charge_data())
                 && self
                     .listed_since
                     .is_some_and(|since| since <= recorded.row.created_at));
-        mismatch(charge, recorded).filter(|_| is_only_candidate)
+        mismatch_with_recorded_row(charge, recorded).filter(|_| is_only_candidate)
     }
 
-    fn finding(
+    fn build_mismatch_finding(
         &self,
-        charge: &Tracked,
+        charge: &TrackedCharge,
         row: Option<(usize, &PaymentRow)>,
-        (kind, money, detail): Disagreement,
+        (kind, money, detail): MismatchDetails,
     ) -> Finding {
         Finding {
             kind,
@@ -378,7 +425,7 @@ impl Judge<'_> {
                 .or_else(|| charge.charge.order.clone()),
             money,
             at: match (charge.presence, row) {
-                (Presence::UnknownId, Some((_, row))) => row.created_at,
+                (PresenceAtProvider::UnknownId, Some((_, row))) => row.created_at,
                 _ => charge.made_at(),
             },
             detail,
@@ -388,15 +435,15 @@ impl Judge<'_> {
 
 /// Returns the ids on paid rows whose charges must still be fetched to decide whether another
 /// charge is a duplicate.
-fn unread_charges(
-    members: &[Member<'_>],
-    paid: &[&RowMatch],
+fn charge_ids_to_fetch(
+    members: &[ChargeWithMatchingRows<'_>],
+    paid: &[&ChargeRowMatch],
     at_hand: &BTreeSet<&ProviderRef>,
 ) -> Vec<ChargeId> {
-    if !members.iter().any(|one| one.charge.holds_money()) {
+    if !members.iter().any(|one| one.charge.has_unrefunded_amount()) {
         return Vec::new();
     }
-    let unread = |hit: &&RowMatch| {
+    let unread = |hit: &&ChargeRowMatch| {
         let id = hit.row.provider_ref.clone()?;
         let is_read = at_hand.contains(&id);
         let account = hit.row.account.clone();
@@ -405,19 +452,22 @@ fn unread_charges(
     paid.iter().filter_map(unread).collect()
 }
 
-/// Gives each paid row that stores no id the charge of its purchase that fits it best.
-fn assign_rows_without_id<'m>(members: &mut [Member<'m>], paid: &[&'m RowMatch]) {
+/// Pairs each paid row that stores no provider id with the best-fitting charge of the same purchase.
+fn pair_idless_rows_with_charges<'m>(
+    members: &mut [ChargeWithMatchingRows<'m>],
+    paid: &[&'m ChargeRowMatch],
+) {
     for hit in paid.iter().filter(|hit| hit.row.provider_ref.is_none()) {
         let best = members
             .iter_mut()
-            .filter(|one| one.recorded.is_none() && one.charge.charge.class.moved_money())
+            .filter(|one| one.recorded.is_none() && one.charge.charge.class.has_ever_moved_money())
             .min_by_key(|one| {
-                let names_row =
-                    one.best.tie >= Tie::Payment && one.best.row.payment == hit.row.payment;
-                let fits = mismatch(one.charge, hit).is_none();
+                let names_row = one.best.tie >= RowMatchStrength::Payment
+                    && one.best.row.payment == hit.row.payment;
+                let fits = mismatch_with_recorded_row(one.charge, hit).is_none();
                 (
                     !fits,
-                    !one.charge.holds_money(),
+                    !one.charge.has_unrefunded_amount(),
                     !names_row,
                     one.charge.made_at(),
                 )
@@ -430,24 +480,34 @@ fn assign_rows_without_id<'m>(members: &mut [Member<'m>], paid: &[&'m RowMatch])
 
 /// Whether `second` is a duplicate charge: one of the two covers the whole order, and neither is a
 /// card verification.
-fn is_double(first: &Member<'_>, second: &Member<'_>) -> bool {
-    let amounts = [first.charge.taken().minor, second.charge.taken().minor];
+fn is_duplicate_charge(
+    first: &ChargeWithMatchingRows<'_>,
+    second: &ChargeWithMatchingRows<'_>,
+) -> bool {
+    let amounts = [
+        first.charge.captured_amount().minor,
+        second.charge.captured_amount().minor,
+    ];
     let smaller = amounts[0].min(amounts[1]);
     let larger = amounts[0].max(amounts[1]);
-    let is_verification = smaller <= VERIFICATION && smaller.saturating_mul(10) <= larger;
+    let is_verification =
+        smaller <= MAX_CARD_VERIFICATION_AMOUNT && smaller.saturating_mul(10) <= larger;
     let price = first.recorded.unwrap_or(first.best).row.money.as_ref();
     // Two paid rows with different amounts look like a deposit and its balance. Rule I1 reports them.
     let is_split = second.recorded.is_some() && smaller != larger;
-    first.charge.holds_money()
-        && second.charge.holds_money()
+    first.charge.has_unrefunded_amount()
+        && second.charge.has_unrefunded_amount()
         && price.is_none_or(|price| larger >= price.minor)
         && !is_verification
         && !is_split
 }
 
-/// Merges two findings into one if a paid row's stored charge took no money and one unrecorded
-/// charge has the row's amount.
-fn merge_replaced_charge(members: &[Member<'_>], disagreements: &mut [Option<Disagreement>]) {
+/// Merges two reconciliation findings into one if a paid row's stored charge took no money and one unrecorded charge
+/// has the row's amount.
+fn merge_replaced_charge_findings(
+    members: &[ChargeWithMatchingRows<'_>],
+    disagreements: &mut [Option<MismatchDetails>],
+) {
     let ([paying, stored], [of_paying, of_stored]) = (members, disagreements) else {
         return;
     };
@@ -455,25 +515,31 @@ fn merge_replaced_charge(members: &[Member<'_>], disagreements: &mut [Option<Dis
     let Some(recorded) = stored.recorded.filter(|_| is_unrecorded) else {
         return;
     };
-    let is_empty = !stored.charge.holds_money() && !stored.charge.is_under_way();
-    if is_empty && of_stored.is_some() && mismatch(paying.charge, recorded).is_none() {
+    let is_empty = !stored.charge.has_unrefunded_amount() && !stored.charge.may_still_take_money();
+    if is_empty
+        && of_stored.is_some()
+        && mismatch_with_recorded_row(paying.charge, recorded).is_none()
+    {
         let detail = format!(
             "this charge paid the order, but payment {} stores {}, which charged nothing",
             recorded.row.payment,
             stored.charge.id()
         );
-        let money = Some(paying.charge.taken());
+        let money = Some(paying.charge.captured_amount());
         *of_paying = Some((FindingKind::OtherCharge, money, detail));
         *of_stored = None;
     }
 }
 
 /// Compares a charge with the paid or refunded row that records it.
-fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
+fn mismatch_with_recorded_row(
+    charge: &TrackedCharge,
+    recorded: &ChargeRowMatch,
+) -> Option<MismatchDetails> {
     let row = &recorded.row;
-    let taken = charge.taken();
+    let taken = charge.captured_amount();
     let says = |kind, money, what: String| {
-        let state = if row.state == RowState::Paid {
+        let state = if row.state == PaymentRowState::Paid {
             "paid"
         } else {
             "refunded"
@@ -481,13 +547,13 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
         let detail = format!("payment {} is {state}, but {what}", row.payment);
         Some((kind, money, detail))
     };
-    if charge.presence == Presence::UnknownId {
+    if charge.presence == PresenceAtProvider::UnknownId {
         let what = format!("the provider does not know {}", charge.id());
         return says(FindingKind::UnknownId, row.money.clone(), what);
     }
     let class = charge.charge.class;
-    let refunded = Money::new(charge.refunded(), taken.currency.code());
-    if row.state == RowState::Refunded {
+    let refunded = Money::new(charge.refunded_amount(), taken.currency.code());
+    if row.state == PaymentRowState::Refunded {
         if !matches!(class, Class::Succeeded | Class::Refunding) {
             return None;
         }

@@ -6,47 +6,49 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use serde::{Deserialize, Serialize};
 
-use super::coverage::Coverage;
-use super::round::OVERLAP;
+use super::coverage::CoveredTimeIntervals;
+use super::round::CHARGE_LISTING_OVERLAP;
 use crate::evidence::Observed;
 use crate::ids::ProviderRef;
 use crate::query::Window;
 
-/// One missing charge is enough, so only a sample is kept.
-const MOST_EXPECTED: usize = 100;
+/// The maximum number of known charges that the provider's list is checked for. One missing charge is enough to
+/// distrust the list, so only a sample is kept.
+const MAX_CHARGES_EXPECTED_IN_LIST: usize = 100;
 
-/// The ids that one round has listed. They are hashed, because there can be hundreds of thousands.
+/// The charge ids that one reconciliation round has listed. They are hashed, because there can be hundreds of
+/// thousands.
 #[derive(Debug, Default)]
-pub(super) struct ListedIds(BTreeSet<u64>);
+pub(super) struct ListedChargeIds(BTreeSet<u64>);
 
-impl ListedIds {
-    pub fn add(&mut self, charge: &Observed) {
-        self.0.extend(ids_of(charge).map(hash));
+impl ListedChargeIds {
+    pub fn add_charge_ids(&mut self, charge: &Observed) {
+        self.0.extend(all_charge_ids(charge).map(hash_provider_ref));
     }
 
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn has(&self, charge: &Observed) -> bool {
-        ids_of(charge).any(|id| self.contains(id))
+    pub fn contains_charge(&self, charge: &Observed) -> bool {
+        all_charge_ids(charge).any(|id| self.contains(id))
     }
 
     fn contains(&self, id: &ProviderRef) -> bool {
-        self.0.contains(&hash(id))
+        self.0.contains(&hash_provider_ref(id))
     }
 }
 
-fn hash(id: &ProviderRef) -> u64 {
+fn hash_provider_ref(id: &ProviderRef) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(id.as_str())
 }
 
-pub(super) fn ids_of(charge: &Observed) -> impl Iterator<Item = &ProviderRef> {
+pub(super) fn all_charge_ids(charge: &Observed) -> impl Iterator<Item = &ProviderRef> {
     std::iter::once(&charge.provider_ref).chain(&charge.aliases)
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct ExpectedCharge {
+struct ChargeExpectedInList {
     ids: Vec<ProviderRef>,
     /// The period in which the list has to show it.
     period: Window,
@@ -55,41 +57,47 @@ struct ExpectedCharge {
 
 /// The charges of paid rows that were read by id, and that the list has not shown yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ListCheck(Vec<ExpectedCharge>);
+pub(super) struct ListCompletenessCheck(Vec<ChargeExpectedInList>);
 
-impl ListCheck {
+impl ListCompletenessCheck {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn add(&mut self, charge: &Observed, seen: &ListedIds) {
+    pub fn add_expected_charge(&mut self, charge: &Observed, seen: &ListedChargeIds) {
         let Some(created) = charge.created_at else {
             return;
         };
-        if self.0.len() >= MOST_EXPECTED || seen.has(charge) {
+        if self.0.len() >= MAX_CHARGES_EXPECTED_IN_LIST || seen.contains_charge(charge) {
             return;
         }
         let paid = charge.details.paid_at.unwrap_or(created);
-        self.0.push(ExpectedCharge {
-            ids: ids_of(charge).cloned().collect(),
+        self.0.push(ChargeExpectedInList {
+            ids: all_charge_ids(charge).cloned().collect(),
             period: Window {
                 from: created.min(paid),
-                to: OVERLAP.after(created.max(paid)),
+                to: CHARGE_LISTING_OVERLAP.after(created.max(paid)),
             },
             is_missing: false,
         });
     }
 
-    /// Applies the periods that a round has listed, and the ids that it saw in them.
-    pub fn update(&mut self, window: Window, listed: &Coverage, seen: &ListedIds) {
+    /// Checks the expected charges against the periods that a reconciliation round has listed, and the charge ids that
+    /// it saw in them.
+    pub fn check_against_listed_charges(
+        &mut self,
+        window: Window,
+        listed: &CoveredTimeIntervals,
+        seen: &ListedChargeIds,
+    ) {
         self.0.retain_mut(|one| {
             one.is_missing |= listed.newest_gap(one.period).is_none();
             one.period.from >= window.from && !one.ids.iter().any(|id| seen.contains(id))
         });
     }
 
-    /// Returns a charge whose period was listed without it.
-    pub fn missing(&self) -> Option<&ProviderRef> {
+    /// Returns the id of a charge that did not appear in the list although its period was listed.
+    pub fn first_missing_charge(&self) -> Option<&ProviderRef> {
         self.0.iter().find(|one| one.is_missing)?.ids.first()
     }
 }

@@ -2,44 +2,45 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::coverage::Coverage;
+use super::coverage::CoveredTimeIntervals;
 use crate::query::Window;
 use crate::time::Instant;
 
-/// With more periods than this, neighbours are joined.
-const MOST_PERIODS: usize = 64;
+/// The maximum number of completely listed periods of charges that are kept. Beyond it, adjacent periods are merged.
+const MAX_LISTED_PERIODS: usize = 64;
 
-/// The process that listed a period. Any operator can overwrite what is saved.
+/// Says whether a period's charges were listed by this process or loaded from the saved reconciliation state, which any
+/// operator can overwrite.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Origin {
+pub enum EvidenceOrigin {
     #[default]
     Saved,
     ThisProcess,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ListedPeriod {
+pub(super) struct ListedChargePeriod {
     pub window: Window,
     pub listed_at: Instant,
     #[serde(skip)]
-    pub origin: Origin,
+    pub origin: EvidenceOrigin,
 }
 
 /// Disjoint periods, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ListedPeriods(Vec<ListedPeriod>);
+pub(super) struct ListedChargePeriods(Vec<ListedChargePeriod>);
 
-impl ListedPeriods {
-    pub fn iter(&self) -> impl Iterator<Item = &ListedPeriod> {
+impl ListedChargePeriods {
+    pub fn iter(&self) -> impl Iterator<Item = &ListedChargePeriod> {
         self.0.iter()
     }
 
-    /// Adds a period, in place of what was known about the same time.
-    pub fn add(&mut self, added: ListedPeriod) {
+    /// Adds a period whose charges were listed, replacing the parts of known periods that it overlaps.
+    pub fn add(&mut self, added: ListedChargePeriod) {
         if added.window.from >= added.window.to {
             return;
         }
-        let outside = |known: &ListedPeriod| {
+        let outside = |known: &ListedChargePeriod| {
             let Window { from, to } = known.window;
             let before = Window {
                 from,
@@ -49,19 +50,19 @@ impl ListedPeriods {
                 from: from.max(added.window.to),
                 to,
             };
-            [before, after].map(|window| ListedPeriod { window, ..*known })
+            [before, after].map(|window| ListedChargePeriod { window, ..*known })
         };
         self.0 = self.0.iter().flat_map(outside).chain([added]).collect();
         self.0.retain(|one| one.window.from < one.window.to);
         self.0.sort_by_key(|one| one.window.from);
-        while self.0.len() > MOST_PERIODS {
-            self.join_or_drop_one();
+        while self.0.len() > MAX_LISTED_PERIODS {
+            self.merge_or_drop_one_period();
         }
     }
 
-    /// Joins the neighbours whose listings are closest in time, under the earlier one. Without any
-    /// neighbours, drops the oldest period.
-    fn join_or_drop_one(&mut self) {
+    /// Merges the two adjacent periods whose listing times are closest, and keeps the earlier listing time. If no
+    /// periods are adjacent, drops the oldest period.
+    fn merge_or_drop_one_period(&mut self) {
         let pairs = self.0.iter().zip(self.0.iter().skip(1)).enumerate();
         let closest = pairs
             .filter(|(_, (one, next))| one.window.to == next.window.from)
@@ -78,7 +79,7 @@ impl ListedPeriods {
         }
     }
 
-    /// Forgets everything up to `time`.
+    /// Forgets all listed periods, or their parts, up to `time`.
     pub fn forget_until(&mut self, time: Instant) {
         self.0.retain_mut(|one| {
             one.window.from = one.window.from.max(time);
@@ -86,9 +87,13 @@ impl ListedPeriods {
         });
     }
 
-    /// Returns the parts of `wanted` that no accepted period covers, newest first.
-    pub fn gaps(&self, wanted: Window, accepts: impl Fn(&ListedPeriod) -> bool) -> Vec<Window> {
-        let mut covered = Coverage::default();
+    /// Returns the parts of the time window `wanted` that no period passing `accepts` covers, newest first.
+    pub fn gaps(
+        &self,
+        wanted: Window,
+        accepts: impl Fn(&ListedChargePeriod) -> bool,
+    ) -> Vec<Window> {
+        let mut covered = CoveredTimeIntervals::default();
         for one in self.0.iter().filter(|one| accepts(one)) {
             covered.add(one.window);
         }
@@ -111,17 +116,17 @@ mod tests {
         }
     }
 
-    fn listed(from: i64, to: i64, listed_at: i64) -> ListedPeriod {
-        ListedPeriod {
+    fn listed(from: i64, to: i64, listed_at: i64) -> ListedChargePeriod {
+        ListedChargePeriod {
             window: window(from, to),
             listed_at: at(listed_at),
-            origin: Origin::ThisProcess,
+            origin: EvidenceOrigin::ThisProcess,
         }
     }
 
     #[test]
     fn a_later_listing_replaces_only_its_own_time() {
-        let mut periods = ListedPeriods::default();
+        let mut periods = ListedChargePeriods::default();
         periods.add(listed(0, 100, 100));
         periods.add(listed(40, 60, 500));
         assert_eq!(periods.gaps(window(0, 120), |_| true), [window(100, 120)]);
@@ -131,11 +136,11 @@ mod tests {
 
     #[test]
     fn joining_keeps_the_coverage_and_never_makes_a_listing_newer() {
-        let mut periods = ListedPeriods::default();
+        let mut periods = ListedChargePeriods::default();
         for minute in 0..500 {
             periods.add(listed(minute * 60, minute * 60 + 60, minute * 60 + 90));
         }
-        assert_eq!(periods.iter().count(), MOST_PERIODS);
+        assert_eq!(periods.iter().count(), MAX_LISTED_PERIODS);
         assert_eq!(periods.gaps(window(0, 30_000), |_| true), []);
         for one in periods.iter() {
             assert_eq!((one.listed_at - one.window.from).num_seconds(), 90);
@@ -144,10 +149,10 @@ mod tests {
 
     #[test]
     fn a_saved_period_does_not_come_from_this_process() {
-        let mut periods = ListedPeriods::default();
+        let mut periods = ListedChargePeriods::default();
         periods.add(listed(0, 100, 100));
         let saved = serde_json::to_string(&periods).unwrap();
-        let read: ListedPeriods = serde_json::from_str(&saved).unwrap();
-        assert!(read.iter().all(|one| one.origin == Origin::Saved));
+        let read: ListedChargePeriods = serde_json::from_str(&saved).unwrap();
+        assert!(read.iter().all(|one| one.origin == EvidenceOrigin::Saved));
     }
 }

@@ -4,29 +4,29 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::tracked::Tracked;
+use super::tracked::TrackedCharge;
 use crate::ids::PaymentId;
 use crate::money::Totals;
 use crate::time::Instant;
 
 /// The amount and time of a charge that took money or still may, and whose ids match no row.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct UnattributedAmount {
+pub(super) struct UnattributedChargeAmount {
     amount: i64,
     at: Instant,
 }
 
-impl UnattributedAmount {
-    pub(super) fn of(charge: &Tracked) -> Self {
+impl UnattributedChargeAmount {
+    pub(super) fn from_charge(charge: &TrackedCharge) -> Self {
         Self {
             amount: charge.charge.money.amount,
             at: charge.made_at(),
         }
     }
 
-    /// Names the payments that it may have paid as `AMOUNT:DAY`: those of its amount, or of none, that were made on its day or the day
-    /// before. Days are counted from 1970.
-    pub(super) fn keys(self) -> impl Iterator<Item = String> {
+    /// Returns `AMOUNT:DAY` keys for the payments that this charge may have paid: those with its amount or with no
+    /// amount, made on its day or the day before. Days are counted from 1970.
+    pub(super) fn amount_and_day_keys(self) -> impl Iterator<Item = String> {
         let day = self.at.timestamp().div_euclid(86_400);
         (day - 1..=day).flat_map(move |day| [format!("{}:{day}", self.amount), format!(":{day}")])
     }
@@ -35,7 +35,7 @@ impl UnattributedAmount {
 /// Describes the open payments that raise no alarm. `queries/questions/parts/set_aside.sql` applies it with every poll, so no list of
 /// abandoned payments is kept, however many there are.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct OpenPayments {
+pub struct NoRiskPaymentCriteria {
     /// Payments of these methods and accounts, made from `from` to `to`, are abandoned: all charges since then were compared.
     pub methods: BTreeSet<String>,
     pub accounts: BTreeSet<String>,
@@ -58,8 +58,8 @@ pub struct OpenPayments {
     pub offline_methods: BTreeSet<String>,
 }
 
-impl OpenPayments {
-    /// Adds what another provider has shown. Only the time that both have compared counts.
+impl NoRiskPaymentCriteria {
+    /// Merges in the criteria from another provider. Only the period that was reconciled at both providers counts.
     pub fn merge(&mut self, other: Self) {
         self.from = self.from.max(other.from);
         self.to = self.to.into_iter().chain(other.to).min();
@@ -76,7 +76,7 @@ impl OpenPayments {
 
 /// The late open payments that no signal counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SetAside {
+pub struct NoRiskPaymentCounts {
     /// Abandoned or declined: the provider shows no money.
     pub abandoned: u64,
     pub abandoned_money: Totals,
@@ -85,9 +85,9 @@ pub struct SetAside {
     pub offline: u64,
 }
 
-impl SetAside {
-    /// The counts that are not zero, each with its name.
-    pub fn counts(&self) -> impl Iterator<Item = (u64, &'static str)> {
+impl NoRiskPaymentCounts {
+    /// Returns the counts of open payments without risk that are not zero, each with its label.
+    pub fn nonzero_counts(&self) -> impl Iterator<Item = (u64, &'static str)> {
         [
             (self.abandoned, "abandoned or declined"),
             (self.processing, "processing at the provider"),
@@ -97,10 +97,11 @@ impl SetAside {
         .filter(|(count, _)| *count > 0)
     }
 
-    /// Formats the counts as a sentence without a full stop. Returns `None` if all are zero.
-    pub fn sentence(&self) -> Option<String> {
+    /// Formats the counts of open payments without risk as a sentence without a full stop. Returns `None` if all are
+    /// zero.
+    pub fn summary_sentence(&self) -> Option<String> {
         let parts: Vec<String> = self
-            .counts()
+            .nonzero_counts()
             .map(|(count, name)| format!("{count} {name}"))
             .collect();
         (!parts.is_empty()).then(|| format!("Open and not at risk: {}", parts.join(", ")))

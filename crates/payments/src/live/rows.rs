@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::{Observed, OrderLife};
+use crate::evidence::{Observed, OrderTimeSpan};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
 use crate::links::Links;
 use crate::money::Money;
@@ -12,7 +12,7 @@ use crate::time::Instant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum RowState {
+pub enum PaymentRowState {
     Paid,
     Refunded,
     Unfinished,
@@ -29,7 +29,7 @@ pub struct PaymentRow {
     pub method: String,
     pub account: Option<ProviderAccount>,
     pub provider_ref: Option<ProviderRef>,
-    pub state: RowState,
+    pub state: PaymentRowState,
     pub money: Option<Money>,
     pub created_at: Instant,
 }
@@ -37,7 +37,10 @@ pub struct PaymentRow {
 impl PaymentRow {
     /// Whether the row says that money was taken at some time.
     pub fn was_paid(&self) -> bool {
-        matches!(self.state, RowState::Paid | RowState::Refunded)
+        matches!(
+            self.state,
+            PaymentRowState::Paid | PaymentRowState::Refunded
+        )
     }
 }
 
@@ -45,7 +48,7 @@ impl PaymentRow {
 /// match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Tie {
+pub enum RowMatchStrength {
     /// Another row of the same order is tied to the charge.
     Sibling,
     Order,
@@ -56,21 +59,21 @@ pub enum Tie {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RowMatch {
-    /// The index of the charge among those that were asked about.
+pub struct ChargeRowMatch {
+    /// The index of the matched charge among those whose payment rows were queried.
     pub charge: usize,
-    pub tie: Tie,
+    pub tie: RowMatchStrength,
     pub row: PaymentRow,
     /// What the row's refunds in our database add up to, in minor units. It is read for refunded charges only.
     pub recorded_refunds: i64,
-    pub placement: Placement,
+    pub placement: OrderPlacedBeforeCapture,
 }
 
 /// Whether the application has gone on with an order whose payment is unfinished, as shops do that
 /// capture when they ship.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Placement {
+pub enum OrderPlacedBeforeCapture {
     /// The payment is finished, or nothing shows that its order was placed.
     None,
     OrderPlaced,
@@ -78,18 +81,18 @@ pub enum Placement {
     HoldRecorded,
 }
 
-/// The rows that one database has for some charges.
+/// The payment rows in one database that match a batch of charges.
 #[derive(Debug, Clone, Default)]
-pub struct Matches {
-    pub rows: Vec<RowMatch>,
+pub struct DatabaseRowMatches {
+    pub rows: Vec<ChargeRowMatch>,
     /// Whether each order is paid only once, so that a second charge is a duplicate.
     pub paid_once: bool,
 }
 
-impl Matches {
-    /// Removes the rows that a charge names only by a row number, if it is older than all of them.
-    /// Row numbers of different tables and applications collide.
-    pub fn drop_collisions(&mut self, charges: &[Observed], links: &Links) {
+impl DatabaseRowMatches {
+    /// Removes the rows that a charge refers to only by a row number, if the charge is older than all of them. Row
+    /// numbers of different tables and applications can be equal by chance.
+    pub fn drop_row_number_collisions(&mut self, charges: &[Observed], links: &Links) {
         let mut collisions = BTreeSet::new();
         for hits in self.rows.chunk_by(|one, next| one.charge == next.charge) {
             let (Some(first), Some(began_at)) = (
@@ -98,14 +101,14 @@ impl Matches {
             ) else {
                 continue;
             };
-            let life = OrderLife {
+            let life = OrderTimeSpan {
                 began_at,
                 changed_at: began_at,
             };
             let collides = charges.get(first.charge).is_some_and(|charge| {
-                charge.has_only_row_numbers(links) && charge.is_older_than(life)
+                charge.refers_only_by_row_numbers(links) && charge.predates_order(life)
             });
-            if collides && hits.iter().all(|hit| hit.tie != Tie::Stored) {
+            if collides && hits.iter().all(|hit| hit.tie != RowMatchStrength::Stored) {
                 collisions.insert(first.charge);
             }
         }
@@ -115,7 +118,7 @@ impl Matches {
 
 /// Rows of one payment method on one provider account: those of the window, and all unfinished ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RowGroup {
+pub struct PaymentMethodGroup {
     pub method: String,
     pub account: Option<ProviderAccount>,
     /// Whether the account is in use in the window.
@@ -124,8 +127,8 @@ pub struct RowGroup {
 }
 
 /// Whether a payment method is settled without any provider, so that an open row only waits for the customer.
-pub fn is_offline(method: &str) -> bool {
-    const METHODS: &[&str] = &[
+pub fn is_offline_payment_method(method: &str) -> bool {
+    const OFFLINE_PAYMENT_METHODS: &[&str] = &[
         "bacs",
         "banktransfer",
         "banktransferpayment",
@@ -148,5 +151,5 @@ pub fn is_offline(method: &str) -> bool {
         "wiretransfer",
     ];
     let letters: String = method.chars().filter(|c| c.is_alphanumeric()).collect();
-    METHODS.contains(&letters.as_str())
+    OFFLINE_PAYMENT_METHODS.contains(&letters.as_str())
 }

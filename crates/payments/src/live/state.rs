@@ -10,46 +10,49 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
-use super::asked_rows::AskedRows;
-use super::capabilities::{Capabilities, Gap};
-use super::charge_evidence::ChargeEvidence;
-use super::coverage::Coverage;
+use super::asked_rows::RowLookupHistory;
+use super::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
+use super::charge_evidence::ProviderChargeCache;
+use super::coverage::CoveredTimeIntervals;
 use super::filter::ChargeFilter;
-use super::finding::{Finding, FindingKey};
-use super::judge::{Judge, Outcome, owners};
-use super::list_check::ListCheck;
-use super::open_payments::{OpenPayments, UnattributedAmount};
-use super::rows::{Matches, RowGroup, is_offline};
-use super::summary::{Status, Summary};
-use super::tracked::{ChargeId, Presence, Source, Tracked};
-use crate::calibration::{Calibration, CalibrationReport};
+use super::finding::{Finding, FindingAcknowledgementKey};
+use super::judge::{ChargeComparer, ChargeComparisonOutcome, attribute_charges_to_purchases};
+use super::list_check::ListCompletenessCheck;
+use super::open_payments::{NoRiskPaymentCriteria, UnattributedChargeAmount};
+use super::rows::{DatabaseRowMatches, PaymentMethodGroup, is_offline_payment_method};
+use super::summary::{LiveReconciliationStatus, LiveReconciliationSummary};
+use super::tracked::{ChargeFetchMethod, ChargeId, PresenceAtProvider, TrackedCharge};
+use crate::calibration::{Calibration, ProviderCalibrationReport};
 use crate::evidence::{Class, Observed};
 use crate::ids::{ProviderAccount, ProviderName, ProviderRef};
 use crate::query::Window;
 use crate::time::{Instant, Seconds};
 
-/// The version of the stored form. An earlier state brings its findings, and a later one is not read.
-const VERSION: u32 = 2;
+/// The format version of the stored reconciliation state. A state of an earlier version contributes only its findings,
+/// and one of a later version is ignored.
+const STATE_FORMAT_VERSION: u32 = 2;
 
-/// A shop whose window takes more list requests than this has more than a page of charges an hour.
-pub(super) const BUSY_PASS: usize = 300;
+/// A shop counts as busy if listing the charges of its reconciliation window takes more requests than this, which means
+/// more than a page of charges an hour.
+pub(super) const BUSY_SHOP_REQUEST_THRESHOLD: usize = 300;
 
-/// With more charges than this that disagree or are not final, no more are listed.
-pub const MOST_TRACKED: usize = 20_000;
+/// The maximum number of tracked charges, which are those that disagree with our rows or are not final. Beyond it, no
+/// more charges are listed.
+pub const MAX_TRACKED_CHARGES: usize = 20_000;
 
-/// How early a round may start. Cron is never exactly on time, and a run must not be skipped for
-/// being a second early.
-const EARLY: Seconds = Seconds(15);
+/// How early a reconciliation round may start. Cron is never exactly on time, and a run must not be skipped for being a
+/// second early.
+const RECONCILIATION_START_TOLERANCE: Seconds = Seconds(15);
 
-/// The time after which a round that failed is tried again, unless rounds are more frequent anyway.
-const RETRY: Seconds = Seconds(60);
+/// The time after which a failed reconciliation round is tried again, unless rounds are more frequent anyway.
+const RECONCILIATION_RETRY_DELAY: Seconds = Seconds(60);
 
-/// The delay after which an overdue comparison is too old to rely on.
-const OVERDUE: Seconds = Seconds(600);
+/// The delay after which an overdue reconciliation's last result is too old to rely on.
+const MAX_RECONCILIATION_DELAY: Seconds = Seconds(600);
 
-/// The settings of one provider's comparison.
+/// The settings of live reconciliation with one provider.
 #[derive(Debug, Clone)]
-pub struct Scope {
+pub struct LiveReconciliationSettings {
     pub provider: ProviderName,
     /// The other configured providers.
     pub others: Vec<ProviderName>,
@@ -58,12 +61,13 @@ pub struct Scope {
     pub filter: ChargeFilter,
     /// A hash of the provider's settings. When it changes, everything is compared again.
     pub settings: String,
-    pub capabilities: Capabilities,
+    pub capabilities: ListingCapabilities,
 }
 
-impl Scope {
-    /// Whether a payment method leaves open which of the configured providers has its charges, if any.
-    pub(super) fn names_no_provider(&self, method: &str) -> bool {
+impl LiveReconciliationSettings {
+    /// Returns true if a row's payment method does not say which of the configured providers, if any, has the row's
+    /// charges.
+    pub(super) fn is_provider_unspecified(&self, method: &str) -> bool {
         if method.is_empty() {
             return !self.others.is_empty();
         }
@@ -71,9 +75,10 @@ impl Scope {
         !names.any(|name| method.contains(&name.as_str().to_lowercase()))
     }
 
-    /// Returns the period to compare. It ends where the provider's list does.
-    pub fn window(&self, now: Instant) -> Window {
-        let to = self.capabilities.lag().before(now);
+    /// Returns the period whose charges are reconciled. It ends at the newest time that the provider's list of charges
+    /// can show.
+    pub fn comparison_window(&self, now: Instant) -> Window {
+        let to = self.capabilities.list_lag().before(now);
         Window {
             from: self.back.before(to),
             to,
@@ -83,20 +88,20 @@ impl Scope {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Phase {
+pub enum LiveReconciliationPhase {
     #[default]
     NotStarted,
     /// The last round ran out of time before the whole window was compared.
     CatchingUp,
     /// The whole window was compared, up to the last round.
     Current,
-    Blocked(Problem),
+    Blocked(ReconciliationFailure),
 }
 
-/// The remaining work of a comparison. Values are ordered by unlisted time first, then by unread
-/// ids.
+/// The remaining work of live reconciliation. Values are ordered first by the time whose charges are not listed yet,
+/// then by the number of ids not fetched yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Backlog {
+pub struct RemainingReconciliationWork {
     unlisted: TimeDelta,
     unread_ids: usize,
 }
@@ -104,7 +109,7 @@ pub struct Backlog {
 /// Why a round could not be finished.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
-pub enum Problem {
+pub enum ReconciliationFailure {
     #[error("{why}")]
     Calibration { why: String },
     #[error("{why}")]
@@ -116,7 +121,7 @@ pub enum Problem {
         why: String,
     },
     #[error(
-        "more than {MOST_TRACKED} charges match no paid payment. Check `provider_ref` in the mapping, or leave out other \
+        "more than {MAX_TRACKED_CHARGES} charges match no paid payment. Check `provider_ref` in the mapping, or leave out other \
          applications' charges with `compare_only` in [policy]"
     )]
     TooManyCharges,
@@ -130,7 +135,7 @@ pub enum Problem {
 
 /// The cached result of fetching a stored id from the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Resolved {
+pub(super) struct CachedChargeIdLookup {
     pub charge: ProviderRef,
     pub class: Class,
     pub at: Instant,
@@ -139,7 +144,7 @@ pub(super) struct Resolved {
 /// Whether the filter accepts the charges that our rows store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum FilterCheck {
+pub(super) enum ChargeFilterCheck {
     #[default]
     NoneSeen,
     /// The filter has rejected all of them so far. The value is one example.
@@ -150,9 +155,9 @@ pub(super) enum FilterCheck {
 /// One pass over the whole window. It is repeated, because rows can change after their charges were
 /// compared.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Pass {
+pub(super) struct FullReconciliationScan {
     pub started_at: Instant,
-    pub covered: Coverage,
+    pub covered: CoveredTimeIntervals,
     /// The number of list requests made in this pass.
     pub requests: usize,
 }
@@ -161,57 +166,63 @@ pub(super) struct Pass {
 pub struct ReconciliationState {
     version: u32,
     settings: String,
-    pub(super) phase: Phase,
+    pub(super) phase: LiveReconciliationPhase,
     /// When the last round began, and how many requests it took.
     pub(super) round_at: Option<Instant>,
     pub(super) requests: usize,
     /// The last calibration that did not fail. A failure is stored in `phase` instead.
-    pub(super) calibration: Option<CalibrationReport>,
+    pub(super) calibration: Option<ProviderCalibrationReport>,
     /// The times that were listed completely under a calibration, with every database answering.
-    pub(super) covered: Coverage,
-    pub(super) pass: Pass,
+    pub(super) covered: CoveredTimeIntervals,
+    pub(super) pass: FullReconciliationScan,
     pub(super) changes_listed_to: Option<Instant>,
     pub(super) newest_charge: Option<Instant>,
-    pub(super) tracked: BTreeMap<ProviderRef, Tracked>,
+    pub(super) tracked: BTreeMap<ProviderRef, TrackedCharge>,
     /// Ids that have to be read before the comparison is complete.
     pub(super) unread: BTreeSet<ChargeId>,
-    pub(super) resolved: BTreeMap<ProviderRef, Resolved>,
+    pub(super) resolved: BTreeMap<ProviderRef, CachedChargeIdLookup>,
     /// Payment methods whose rows have stored this provider's charges, whatever they are called.
     pub(super) learned_methods: BTreeSet<String>,
-    pub(super) groups: Vec<RowGroup>,
-    pub(super) filter_check: FilterCheck,
+    pub(super) groups: Vec<PaymentMethodGroup>,
+    pub(super) filter_check: ChargeFilterCheck,
     #[serde(default)]
-    pub(super) evidence: ChargeEvidence,
+    pub(super) evidence: ProviderChargeCache,
     /// When a look-up last added to the evidence.
     #[serde(default)]
     added_at: Option<Instant>,
-    #[serde(default, skip_serializing_if = "ListCheck::is_empty")]
-    pub(super) list_check: ListCheck,
+    #[serde(default, skip_serializing_if = "ListCompletenessCheck::is_empty")]
+    pub(super) list_check: ListCompletenessCheck,
     /// The names of the lists of refunds or disputes that could not be read last time.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) refused_lists: BTreeSet<String>,
-    #[serde(default, skip_serializing_if = "AskedRows::is_empty")]
-    pub(super) asked_rows: AskedRows,
+    #[serde(default, skip_serializing_if = "RowLookupHistory::is_empty")]
+    pub(super) asked_rows: RowLookupHistory,
 }
 
 impl ReconciliationState {
-    pub fn new(scope: &Scope) -> Self {
+    pub fn new(scope: &LiveReconciliationSettings) -> Self {
         Self {
-            version: VERSION,
+            version: STATE_FORMAT_VERSION,
             settings: scope.settings.clone(),
             ..Self::default()
         }
     }
 
-    /// Continues from a stored state if it is usable and newer. After an upgrade or a change of
-    /// settings only its findings are taken.
-    pub fn adopt(&mut self, stored: Self, scope: &Scope, now: Instant) {
+    /// Continues from a stored reconciliation state if it is usable and newer. After an upgrade or a change of settings
+    /// only its findings are taken.
+    pub fn restore_from_stored(
+        &mut self,
+        stored: Self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) {
         let is_newer = self.revision() < stored.revision()
-            && stored.round_at.max(stored.added_at) <= Some(EARLY.after(now));
-        if stored.version > VERSION || !is_newer {
+            && stored.round_at.max(stored.added_at)
+                <= Some(RECONCILIATION_START_TOLERANCE.after(now));
+        if stored.version > STATE_FORMAT_VERSION || !is_newer {
             return;
         }
-        if stored.version == VERSION && stored.settings == scope.settings {
+        if stored.version == STATE_FORMAT_VERSION && stored.settings == scope.settings {
             *self = stored;
         } else if self.round_at.is_none() {
             self.tracked = stored.tracked;
@@ -223,43 +234,55 @@ impl ReconciliationState {
         (self.round_at, self.added_at)
     }
 
-    pub fn evidence(&self) -> &ChargeEvidence {
+    pub fn cached_provider_charges(&self) -> &ProviderChargeCache {
         &self.evidence
     }
 
-    /// Adds what a look-up has learned.
-    pub fn add_evidence(&mut self, more: &ChargeEvidence, scope: &Scope, now: Instant) {
+    /// Adds the charges and listed periods that a provider look-up has gathered.
+    pub fn merge_charges_from_lookup(
+        &mut self,
+        more: &ProviderChargeCache,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) {
         self.evidence
-            .add_settled(more, scope.capabilities.list, now);
+            .merge_stable_periods(more, scope.capabilities.list, now);
         self.added_at = Some(now);
     }
 
-    /// Keeps a calibration that did not fail. With other links, the charges that were listed would
-    /// have been read differently, so everything is listed again.
-    pub fn take_calibration(&mut self, report: CalibrationReport) {
+    /// Stores the result of a calibration (a test search for known paid payments) unless it failed. If it found our ids
+    /// in other charge fields than the previous one did, everything is listed again, because the listed charges would
+    /// have been interpreted differently.
+    pub fn store_calibration(&mut self, report: ProviderCalibrationReport) {
         if matches!(report.calibration, Calibration::Failed { .. }) {
             return;
         }
         let before = self.calibration.as_ref();
         if before.is_some_and(|before| before.links != report.links) {
-            self.evidence = ChargeEvidence::default();
-            self.covered.clip(super::coverage::until(Instant::MIN_UTC));
+            self.evidence = ProviderChargeCache::default();
+            self.covered
+                .clip_to_window(super::coverage::window_ending_at(Instant::MIN_UTC));
         }
         self.calibration = Some(report);
     }
 
     /// Whether an hour of the shop's charges fills more than a page of the provider's list.
-    pub fn is_busy(&self) -> bool {
-        self.pass.requests > BUSY_PASS
+    pub fn is_high_volume_shop(&self) -> bool {
+        self.pass.requests > BUSY_SHOP_REQUEST_THRESHOLD
     }
 
-    /// Returns an empty state in which a look-up can list one account with [`super::Round`].
+    /// Returns an empty reconciliation state in which a provider look-up can list the charges of one account with
+    /// [`super::ReconciliationRound`].
     #[must_use]
-    pub fn for_listing(&self, scope: &Scope, account: Option<ProviderAccount>) -> Self {
+    pub fn empty_state_for_listing(
+        &self,
+        scope: &LiveReconciliationSettings,
+        account: Option<ProviderAccount>,
+    ) -> Self {
         Self {
             resolved: self.resolved.clone(),
             learned_methods: self.learned_methods.clone(),
-            groups: vec![RowGroup {
+            groups: vec![PaymentMethodGroup {
                 method: scope.provider.as_str().to_lowercase(),
                 account,
                 is_recent: true,
@@ -269,45 +292,64 @@ impl ReconciliationState {
         }
     }
 
-    /// Returns the time at which the last round began.
-    pub fn last_round(&self) -> Option<Instant> {
+    /// Returns the time at which the last reconciliation round began.
+    pub fn last_round_started_at(&self) -> Option<Instant> {
         self.round_at
     }
 
-    pub fn phase(&self) -> &Phase {
+    pub fn phase(&self) -> &LiveReconciliationPhase {
         &self.phase
     }
 
-    pub fn calibration(&self) -> Option<&CalibrationReport> {
+    pub fn calibration(&self) -> Option<&ProviderCalibrationReport> {
         self.calibration.as_ref()
     }
 
     /// When the newest listed charge was made.
-    pub fn newest_charge(&self) -> Option<Instant> {
+    pub fn newest_charge_time(&self) -> Option<Instant> {
         self.newest_charge
     }
 
-    /// Returns when the next round is due, given the interval `every`. `None` means that it is due
-    /// now.
-    pub fn next_round(&self, scope: &Scope, every: Seconds, now: Instant) -> Option<Instant> {
-        let last = self.round_at.filter(|last| *last <= EARLY.after(now))?;
+    /// Returns when the next reconciliation round is due, given the interval `every`. `None` means that it is due now.
+    pub fn next_round_due_at(
+        &self,
+        scope: &LiveReconciliationSettings,
+        every: Seconds,
+        now: Instant,
+    ) -> Option<Instant> {
+        let last = self
+            .round_at
+            .filter(|last| *last <= RECONCILIATION_START_TOLERANCE.after(now))?;
         let pause = match &self.phase {
-            Phase::NotStarted | Phase::CatchingUp => return None,
-            Phase::Current if self.history_gap(scope, last).is_some() => return None,
-            Phase::Current
-            | Phase::Blocked(
-                Problem::Calibration { .. }
-                | Problem::TooManyCharges
-                | Problem::FilterHidesOurs { .. },
+            LiveReconciliationPhase::NotStarted | LiveReconciliationPhase::CatchingUp => {
+                return None;
+            }
+            LiveReconciliationPhase::Current
+                if self.newest_gap_before_window(scope, last).is_some() =>
+            {
+                return None;
+            }
+            LiveReconciliationPhase::Current
+            | LiveReconciliationPhase::Blocked(
+                ReconciliationFailure::Calibration { .. }
+                | ReconciliationFailure::TooManyCharges
+                | ReconciliationFailure::FilterHidesOurs { .. },
             ) => every,
-            Phase::Blocked(Problem::Provider { .. } | Problem::Database { .. }) => every.min(RETRY),
+            LiveReconciliationPhase::Blocked(
+                ReconciliationFailure::Provider { .. } | ReconciliationFailure::Database { .. },
+            ) => every.min(RECONCILIATION_RETRY_DELAY),
         };
-        let early = Seconds(EARLY.0.min(pause.0 / 10));
+        let early = Seconds(RECONCILIATION_START_TOLERANCE.0.min(pause.0 / 10));
         Some(early.before(pause.after(last))).filter(|due| *due > now)
     }
 
-    /// Whether rows of a payment method are this provider's. A row that names none is, unless there are several providers.
-    pub(super) fn is_ours(&self, scope: &Scope, method: &str) -> bool {
+    /// Returns true if the rows of a payment method belong to this provider. A row without a method does, unless
+    /// several providers are configured.
+    pub(super) fn is_method_of_this_provider(
+        &self,
+        scope: &LiveReconciliationSettings,
+        method: &str,
+    ) -> bool {
         let named = |provider: &ProviderName| {
             let name = provider.as_str().to_lowercase();
             method.contains(&name).then_some(name.len())
@@ -321,10 +363,13 @@ impl ReconciliationState {
         }
     }
 
-    /// The provider accounts to list. `None` is the key's own account.
-    pub fn accounts(&self, scope: &Scope) -> BTreeSet<Option<ProviderAccount>> {
-        let has_accounts = |group: &&RowGroup| {
-            self.is_ours(scope, &group.method)
+    /// Returns the provider accounts whose charges are listed. `None` is the API key's own account.
+    pub fn accounts_to_list(
+        &self,
+        scope: &LiveReconciliationSettings,
+    ) -> BTreeSet<Option<ProviderAccount>> {
+        let has_accounts = |group: &&PaymentMethodGroup| {
+            self.is_method_of_this_provider(scope, &group.method)
                 || (group.account.is_some() && scope.others.is_empty())
         };
         let recent = self.groups.iter().filter(|group| group.is_recent);
@@ -338,54 +383,79 @@ impl ReconciliationState {
         accounts
     }
 
-    /// The newest time before the window that has to be listed before an old open payment can be called abandoned.
-    pub(super) fn history_gap(&self, scope: &Scope, now: Instant) -> Option<Window> {
-        self.covered.newest_gap(self.history(scope, now)?)
+    /// Returns the newest period before the reconciliation window whose charges have to be listed before an old open
+    /// payment can be called abandoned.
+    pub(super) fn newest_gap_before_window(
+        &self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) -> Option<Window> {
+        self.covered
+            .newest_gap(self.period_of_older_open_payments(scope, now)?)
     }
 
-    /// Returns the work that is left until the window and the history before it are compared.
-    pub(super) fn backlog(&self, scope: &Scope, now: Instant, due_rows: usize) -> Backlog {
+    /// Returns the work that is left until the reconciliation window and the history before it are compared.
+    pub(super) fn remaining_work(
+        &self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+        due_rows: usize,
+    ) -> RemainingReconciliationWork {
         if scope.capabilities.list.is_none() {
-            return Backlog {
+            return RemainingReconciliationWork {
                 unlisted: TimeDelta::zero(),
                 unread_ids: self.unread.len() + due_rows,
             };
         }
-        let window = scope.window(now);
-        let wanted = self.history(scope, now).into_iter().chain([window]);
-        Backlog {
-            unlisted: wanted.map(|part| self.covered.uncovered(part)).sum(),
+        let window = scope.comparison_window(now);
+        let wanted = self
+            .period_of_older_open_payments(scope, now)
+            .into_iter()
+            .chain([window]);
+        RemainingReconciliationWork {
+            unlisted: wanted
+                .map(|part| self.covered.uncovered_duration(part))
+                .sum(),
             unread_ids: self.unread.len(),
         }
     }
 
-    /// The time from the oldest open payment to the start of the window.
-    fn history(&self, scope: &Scope, now: Instant) -> Option<Window> {
+    /// Returns the period from the oldest open payment to the start of the reconciliation window.
+    fn period_of_older_open_payments(
+        &self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) -> Option<Window> {
         let reach = scope.capabilities.list?.history;
-        let accounts = self.accounts(scope);
+        let accounts = self.accounts_to_list(scope);
         let oldest = self
             .groups
             .iter()
-            .filter(|group| self.is_ours(scope, &group.method) && accounts.contains(&group.account))
+            .filter(|group| {
+                self.is_method_of_this_provider(scope, &group.method)
+                    && accounts.contains(&group.account)
+            })
             .filter_map(|group| group.oldest_unfinished)
             .min()
-            .filter(|_| self.is_confirmed() && self.evidence.forgotten_until().is_none())?;
+            .filter(|_| {
+                self.is_calibration_confirmed() && self.evidence.charges_evicted_until().is_none()
+            })?;
         Some(Window {
-            from: super::round::OVERLAP
+            from: super::round::CHARGE_LISTING_OVERLAP
                 .before(oldest)
                 .max(reach.map_or(Instant::UNIX_EPOCH, |reach| reach.before(now))),
-            to: scope.window(now).from,
+            to: scope.comparison_window(now).from,
         })
     }
 
-    fn is_confirmed(&self) -> bool {
+    fn is_calibration_confirmed(&self) -> bool {
         self.calibration
             .as_ref()
             .is_some_and(|report| report.calibration == Calibration::Confirmed)
     }
 
-    /// Returns the tracked charges, in the order in which [`Self::judge`] expects their rows.
-    pub fn charges(&self) -> Vec<Observed> {
+    /// Returns the tracked charges, in the order in which [`Self::compare_tracked_charges`] expects their rows.
+    pub fn tracked_charges(&self) -> Vec<Observed> {
         self.tracked
             .values()
             .map(|one| one.charge.clone())
@@ -394,46 +464,54 @@ impl ReconciliationState {
 
     /// Compares the tracked charges with our current rows, and stops tracking those that agree. It
     /// needs no request to the provider.
-    pub fn judge(&mut self, scope: &Scope, databases: &[Option<Matches>], now: Instant) {
-        self.judge_listed(scope, databases, now, None);
+    pub fn compare_tracked_charges(
+        &mut self,
+        scope: &LiveReconciliationSettings,
+        databases: &[Option<DatabaseRowMatches>],
+        now: Instant,
+    ) {
+        self.compare_charges_after_listing(scope, databases, now, None);
     }
 
-    pub(super) fn judge_listed(
+    pub(super) fn compare_charges_after_listing(
         &mut self,
-        scope: &Scope,
-        databases: &[Option<Matches>],
+        scope: &LiveReconciliationSettings,
+        databases: &[Option<DatabaseRowMatches>],
         now: Instant,
         listed_since: Option<Instant>,
     ) {
-        let judge = Judge {
+        let judge = ChargeComparer {
             provider: &scope.provider,
-            is_ours: &|method| method.is_empty() || self.is_ours(scope, method),
+            is_ours: &|method| method.is_empty() || self.is_method_of_this_provider(scope, method),
             now,
-            since: scope.window(now).from,
+            since: scope.comparison_window(now).from,
             listed_since,
             capabilities: scope.capabilities,
             unread_ids: self.unread.len(),
         };
-        let charges: Vec<&Tracked> = self.tracked.values().collect();
-        let mut judgement = judge.judge(&charges, databases);
-        for (charge, owner) in charges.iter().zip(owners(charges.len(), databases)) {
-            if charge.presence == Presence::Found {
-                self.evidence.note(charge, &owner);
+        let charges: Vec<&TrackedCharge> = self.tracked.values().collect();
+        let mut judgement = judge.compare_charges_with_rows(&charges, databases);
+        for (charge, owner) in charges
+            .iter()
+            .zip(attribute_charges_to_purchases(charges.len(), databases))
+        {
+            if charge.presence == PresenceAtProvider::Found {
+                self.evidence.record_charge(charge, &owner);
             }
         }
         let mut indexes = 0..;
         self.tracked.retain(|_, one| {
             let outcome = indexes.next().and_then(|at| judgement.outcomes.remove(&at));
-            let awaits_reading = scope.capabilities.is_abridged()
-                && one.source == Source::List
-                && self.unread.contains(&one.charge_id());
+            let awaits_reading = scope.capabilities.lists_partial_charge_data()
+                && one.source == ChargeFetchMethod::List
+                && self.unread.contains(&one.id_with_account());
             if awaits_reading {
                 return true;
             }
             match outcome {
-                Some(Outcome::Agrees) => return false,
-                Some(Outcome::Unchanged) | None => {}
-                Some(Outcome::Kept {
+                Some(ChargeComparisonOutcome::Agrees) => return false,
+                Some(ChargeComparisonOutcome::Unchanged) | None => {}
+                Some(ChargeComparisonOutcome::Kept {
                     purchase,
                     finding,
                     may_pay,
@@ -448,140 +526,159 @@ impl ReconciliationState {
             true
         });
         self.unread.extend(judgement.wanted);
-        if self.phase == Phase::Current && !self.unread.is_empty() {
-            self.phase = Phase::CatchingUp;
+        if self.phase == LiveReconciliationPhase::Current && !self.unread.is_empty() {
+            self.phase = LiveReconciliationPhase::CatchingUp;
         }
     }
 
-    /// All findings, acknowledged or not.
+    /// Returns all mismatches that reconciliation has found, acknowledged or not.
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
         self.tracked.values().filter_map(|one| one.finding.as_ref())
     }
 
-    /// Stops comparing the acknowledged charges that have left the window, unless an open payment
-    /// depends on them. They stay among the open charges, where tickets find them.
-    pub fn retire_acknowledged(
+    /// Stops comparing the acknowledged charges that have left the reconciliation window, unless an open payment
+    /// depends on them. They stay among the charges that no paid row records, where look-ups for tickets find them.
+    pub fn untrack_acknowledged_charges(
         &mut self,
-        scope: &Scope,
-        acknowledged: &BTreeSet<FindingKey>,
+        scope: &LiveReconciliationSettings,
+        acknowledged: &BTreeSet<FindingAcknowledgementKey>,
         now: Instant,
     ) {
-        let from = scope.window(now).from;
+        let from = scope.comparison_window(now).from;
         let retired = self.tracked.extract_if(.., |_, one| {
-            one.made_at() < from && one.may_pay.is_empty() && is_acknowledged(one, acknowledged)
+            one.made_at() < from
+                && one.may_pay.is_empty()
+                && has_acknowledged_finding(one, acknowledged)
         });
         for (_, charge) in retired {
-            self.evidence.keep(charge);
+            self.evidence.upsert_unrecorded_charge(charge);
         }
     }
 
-    /// Builds the summary for one database. `problem` is an error that occurred since the last
-    /// round.
+    /// Builds the reconciliation summary for one database. `problem` is an error that occurred since the last
+    /// reconciliation round.
     pub fn summary(
         &self,
-        scope: &Scope,
+        scope: &LiveReconciliationSettings,
         database: usize,
-        acknowledged: &BTreeSet<FindingKey>,
-        problem: Option<&Problem>,
-    ) -> Summary {
+        acknowledged: &BTreeSet<FindingAcknowledgementKey>,
+        problem: Option<&ReconciliationFailure>,
+    ) -> LiveReconciliationSummary {
         let blocked = match &self.phase {
-            Phase::Blocked(problem) => Some(problem),
-            Phase::NotStarted | Phase::CatchingUp | Phase::Current => None,
+            LiveReconciliationPhase::Blocked(problem) => Some(problem),
+            LiveReconciliationPhase::NotStarted
+            | LiveReconciliationPhase::CatchingUp
+            | LiveReconciliationPhase::Current => None,
         };
         let status = match (problem.or(blocked), &self.phase) {
-            (Some(Problem::Database { index, name, .. }), _) if *index != database => {
-                Status::Partial {
+            (Some(ReconciliationFailure::Database { index, name, .. }), _)
+                if *index != database =>
+            {
+                LiveReconciliationStatus::Partial {
                     why: format!(
                         "charges that may belong to {name}, whose database cannot be read"
                     ),
                 }
             }
-            (Some(problem), _) => Status::NotKnown {
+            (Some(problem), _) => LiveReconciliationStatus::NotKnown {
                 why: problem.to_string(),
             },
-            (None, Phase::Current) => Status::Compared,
-            (None, Phase::CatchingUp) if self.unread.is_empty() => Status::CatchingUp,
-            (None, _) => Status::NotStarted,
+            (None, LiveReconciliationPhase::Current) => LiveReconciliationStatus::Compared,
+            (None, LiveReconciliationPhase::CatchingUp) if self.unread.is_empty() => {
+                LiveReconciliationStatus::CatchingUp
+            }
+            (None, _) => LiveReconciliationStatus::NotStarted,
         };
         let (known, open): (Vec<&Finding>, Vec<&Finding>) = self
             .findings()
             .filter(|finding| finding.database.is_none_or(|home| home == database))
-            .partition(|finding| acknowledged.contains(&finding.key()));
+            .partition(|finding| acknowledged.contains(&finding.acknowledgement_key()));
         let mut findings: Vec<Finding> = open.into_iter().cloned().collect();
         findings.sort_by_key(|finding| finding.at);
-        Summary {
+        LiveReconciliationSummary {
             provider: scope.provider.clone(),
             status,
             calibration: match blocked {
-                Some(Problem::Calibration { why }) => {
+                Some(ReconciliationFailure::Calibration { why }) => {
                     Some(Calibration::Failed { why: why.clone() })
                 }
                 Some(_) | None => self.calibration.as_ref().map(|one| one.calibration.clone()),
             },
-            compared: self.covered.newest().map(|newest| Window {
+            compared: self.covered.newest_interval().map(|newest| Window {
                 from: newest.from.max(scope.back.before(newest.to)),
                 to: newest.to,
             }),
-            expires_at: self.expires_at(scope),
+            expires_at: self.result_expires_at(scope),
             requests: self.requests,
             findings,
             acknowledged: known.len(),
-            not_covered: self.gaps(scope, database),
+            not_covered: self.blind_spots(scope, database),
         }
     }
 
-    fn gaps(&self, scope: &Scope, database: usize) -> Vec<Gap> {
+    fn blind_spots(
+        &self,
+        scope: &LiveReconciliationSettings,
+        database: usize,
+    ) -> Vec<ReconciliationBlindSpot> {
         let capabilities = scope.capabilities;
         let mut gaps = Vec::new();
-        let lag = capabilities.lag();
-        if let Some(newest) = self.covered.newest().filter(|_| lag > Seconds(0)) {
-            gaps.push(Gap::NewestCharges {
+        let lag = capabilities.list_lag();
+        if let Some(newest) = self.covered.newest_interval().filter(|_| lag > Seconds(0)) {
+            gaps.push(ReconciliationBlindSpot::NewestCharges {
                 since: newest.to,
                 lag,
             });
         }
         if capabilities.list.is_none() {
-            gaps.push(Gap::NoList);
-            let count = self.asked_rows.count_unknown(database);
-            gaps.extend((count > 0).then_some(Gap::UnknownRows { count }));
-        } else if !capabilities.lists_changes && !capabilities.selects_by_update() {
-            gaps.push(Gap::LateChanges);
+            gaps.push(ReconciliationBlindSpot::NoList);
+            let count = self.asked_rows.count_inconclusive_lookups(database);
+            gaps.extend((count > 0).then_some(ReconciliationBlindSpot::UnknownRows { count }));
+        } else if !capabilities.lists_changes && !capabilities.lists_by_update_time() {
+            gaps.push(ReconciliationBlindSpot::LateChanges);
         }
         let refused = self.refused_lists.iter().cloned();
-        gaps.extend(refused.map(|name| Gap::RefusedList { name }));
+        gaps.extend(refused.map(|name| ReconciliationBlindSpot::RefusedList { name }));
         gaps
     }
 
-    fn expires_at(&self, scope: &Scope) -> Option<Instant> {
-        let asked_at = scope.capabilities.lag().after(self.covered.newest()?.to);
-        Some(OVERDUE.after(scope.every.after(asked_at)))
+    fn result_expires_at(&self, scope: &LiveReconciliationSettings) -> Option<Instant> {
+        let asked_at = scope
+            .capabilities
+            .list_lag()
+            .after(self.covered.newest_interval()?.to);
+        Some(MAX_RECONCILIATION_DELAY.after(scope.every.after(asked_at)))
     }
 
-    /// The open payments of one database that need no alarm. `None` without a recent, calibrated comparison.
-    pub fn open_payments(
+    /// Returns the criteria for the open payments of one database that need no alarm, or `None` if there is no recent,
+    /// calibrated reconciliation.
+    pub fn no_risk_payment_criteria(
         &self,
-        scope: &Scope,
+        scope: &LiveReconciliationSettings,
         database: usize,
-        acknowledged: &BTreeSet<FindingKey>,
+        acknowledged: &BTreeSet<FindingAcknowledgementKey>,
         now: Instant,
-    ) -> Option<OpenPayments> {
-        let compared = self.covered.newest()?;
-        if self.expires_at(scope)? < now {
+    ) -> Option<NoRiskPaymentCriteria> {
+        let compared = self.covered.newest_interval()?;
+        if self.result_expires_at(scope)? < now {
             return None;
         }
         let methods = || self.groups.iter().map(|group| group.method.clone());
-        let is_offline = |method: &String| is_offline(method) && !self.is_ours(scope, method);
-        let is_unpaid = |one: &Resolved| matches!(one.class, Class::Failed | Class::Open);
-        let is_old_and_unattributed = |one: &Tracked| {
+        let is_offline = |method: &String| {
+            is_offline_payment_method(method) && !self.is_method_of_this_provider(scope, method)
+        };
+        let is_unpaid =
+            |one: &CachedChargeIdLookup| matches!(one.class, Class::Failed | Class::Open);
+        let is_old_and_unattributed = |one: &TrackedCharge| {
             one.purchase.is_none()
                 && one.finding.is_none()
-                && (one.holds_money() || one.is_under_way())
-                && one.made_at() < scope.window(now).from
+                && (one.has_unrefunded_amount() || one.may_still_take_money())
+                && one.made_at() < scope.comparison_window(now).from
                 && !self.tracked.contains_key(one.id())
         };
-        let mut open = OpenPayments {
+        let mut open = NoRiskPaymentCriteria {
             accounts: self
-                .accounts(scope)
+                .accounts_to_list(scope)
                 .iter()
                 .map(|account| {
                     account
@@ -590,7 +687,7 @@ impl ReconciliationState {
                         .unwrap_or_default()
                 })
                 .collect(),
-            from: Some(compared.from).max(self.evidence.forgotten_until()),
+            from: Some(compared.from).max(self.evidence.charges_evicted_until()),
             to: Some(compared.to),
             unpaid_ids: self
                 .resolved
@@ -600,39 +697,48 @@ impl ReconciliationState {
                 .collect(),
             unattributed: self
                 .evidence
-                .open_charges()
+                .unrecorded_charges()
                 .filter(|one| is_old_and_unattributed(one))
-                .flat_map(|one| UnattributedAmount::of(one).keys())
+                .flat_map(|one| UnattributedChargeAmount::from_charge(one).amount_and_day_keys())
                 .collect(),
             offline_methods: methods().filter(is_offline).collect(),
-            ..OpenPayments::default()
+            ..NoRiskPaymentCriteria::default()
         };
         if scope.capabilities.list.is_none() {
             // No period was listed, so none may limit that of another provider.
             (open.from, open.to) = (None, None);
             open.unpaid_payments = self.asked_rows.unpaid_payments(database);
-        } else if self.is_confirmed() && self.list_check.missing().is_none() {
+        } else if self.is_calibration_confirmed()
+            && self.list_check.first_missing_charge().is_none()
+        {
             // An empty list is evidence only where the provider has been seen to find our payments.
-            open.methods = methods().filter(|one| self.is_ours(scope, one)).collect();
+            open.methods = methods()
+                .filter(|one| self.is_method_of_this_provider(scope, one))
+                .collect();
         }
         for one in self.tracked.values() {
             let payments = one.may_pay.iter().cloned();
             match &one.purchase {
-                Some(purchase) if purchase.database() != database => {}
+                Some(purchase) if purchase.database_index() != database => {}
                 Some(_) if one.charge.class == Class::Pending || one.is_placed_hold => {
                     open.processing.extend(payments);
                 }
                 Some(_) => open.except.extend(payments),
-                None if one.presence == Presence::UnknownId
-                    || is_acknowledged(one, acknowledged) => {}
-                None => open.unattributed.extend(UnattributedAmount::of(one).keys()),
+                None if one.presence == PresenceAtProvider::UnknownId
+                    || has_acknowledged_finding(one, acknowledged) => {}
+                None => open
+                    .unattributed
+                    .extend(UnattributedChargeAmount::from_charge(one).amount_and_day_keys()),
             }
         }
         Some(open)
     }
 }
 
-fn is_acknowledged(charge: &Tracked, acknowledged: &BTreeSet<FindingKey>) -> bool {
+fn has_acknowledged_finding(
+    charge: &TrackedCharge,
+    acknowledged: &BTreeSet<FindingAcknowledgementKey>,
+) -> bool {
     let finding = charge.finding.as_ref();
-    finding.is_some_and(|finding| acknowledged.contains(&finding.key()))
+    finding.is_some_and(|finding| acknowledged.contains(&finding.acknowledgement_key()))
 }

@@ -5,22 +5,22 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::capabilities::Gap;
+use super::capabilities::ReconciliationBlindSpot;
 use super::finding::Finding;
 use crate::calibration::Calibration;
 use crate::ids::ProviderName;
 use crate::query::Window;
-use crate::rule::{Reach, Rule, RuleReport, RuleState, Severity};
-use crate::time::{Instant, Seconds, age, spoken};
+use crate::rule::{Rule, RuleCheckCoverage, RuleReport, RuleState, Severity};
+use crate::time::{Instant, Seconds, age, format_duration_for_prose};
 
-const HOW_TO_FINISH: &str = "The next run continues. To finish now, run check --audit without \
+const UNFINISHED_RECONCILIATION_HINT: &str = "The next run continues. To finish now, run check --audit without \
     --wait, or shorten `compare_back` in [policy]";
 
 /// How complete a comparison is, and so whether a lack of findings can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub enum Status {
+pub enum LiveReconciliationStatus {
     NotStarted,
     /// The newest part of the window was compared.
     CatchingUp,
@@ -36,9 +36,9 @@ pub enum Status {
 
 /// One provider's comparison, as one database sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summary {
+pub struct LiveReconciliationSummary {
     pub provider: ProviderName,
-    pub status: Status,
+    pub status: LiveReconciliationStatus,
     pub calibration: Option<Calibration>,
     /// The time that was compared without a gap.
     pub compared: Option<Window>,
@@ -50,12 +50,15 @@ pub struct Summary {
     pub findings: Vec<Finding>,
     pub acknowledged: usize,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub not_covered: Vec<Gap>,
+    pub not_covered: Vec<ReconciliationBlindSpot>,
 }
 
-impl Summary {
-    /// The summary of a comparison that has not taken place.
-    pub fn without_comparison(provider: ProviderName, status: Status) -> Self {
+impl LiveReconciliationSummary {
+    /// Returns the summary of a live reconciliation that has not taken place.
+    pub fn without_reconciliation(
+        provider: ProviderName,
+        status: LiveReconciliationStatus,
+    ) -> Self {
         Self {
             provider,
             status,
@@ -69,33 +72,44 @@ impl Summary {
         }
     }
 
-    /// Returns when the provider was asked. That is after the end of the window if its list lags.
-    pub fn asked_at(&self) -> Option<Instant> {
+    /// Returns when the provider was asked. That is after the end of the reconciliation window if the provider's list
+    /// of charges lags.
+    pub fn provider_queried_at(&self) -> Option<Instant> {
         for gap in &self.not_covered {
-            if let Gap::NewestCharges { since, lag } = gap {
+            if let ReconciliationBlindSpot::NewestCharges { since, lag } = gap {
                 return Some(lag.after(*since));
             }
         }
         Some(self.compared?.to)
     }
 
-    /// Names the window and the age of the comparison, as in `72 h compared 2 min ago`.
-    pub fn extent(&self, now: Instant) -> Option<String> {
+    /// Says how long a period was reconciled and how long ago, as in `72 h compared 2 min ago`.
+    pub fn describe_compared_period(&self, now: Instant) -> Option<String> {
         let Window { from, to } = self.compared?;
         let length = age(from, to);
         let length = match length.0 / 3_600 {
-            0..2 => spoken(length),
+            0..2 => format_duration_for_prose(length),
             hours => format!("{hours} h"),
         };
-        Some(format!("{length} compared {} ago", spoken(age(to, now))))
+        Some(format!(
+            "{length} compared {} ago",
+            format_duration_for_prose(age(to, now))
+        ))
     }
 
-    /// A sentence without its full stop about a comparison that was made.
-    pub fn sentence(&self, now: Instant) -> Option<String> {
-        if !matches!(self.status, Status::Compared | Status::CatchingUp) {
+    /// Describes a live reconciliation that has run, in a sentence without a full stop. Returns `None` if none has.
+    pub fn summary_sentence(&self, now: Instant) -> Option<String> {
+        if !matches!(
+            self.status,
+            LiveReconciliationStatus::Compared | LiveReconciliationStatus::CatchingUp
+        ) {
             return None;
         }
-        let mut sentence = format!("Charges at {}: last {}", self.provider, self.extent(now)?);
+        let mut sentence = format!(
+            "Charges at {}: last {}",
+            self.provider,
+            self.describe_compared_period(now)?
+        );
         let mut counts = BTreeMap::<_, usize>::new();
         for finding in &self.findings {
             *counts.entry(finding.kind).or_default() += 1;
@@ -110,60 +124,75 @@ impl Summary {
             sentence = format!("{sentence}; {}", calibration.describe());
         }
         if !self.not_covered.is_empty() {
-            let gaps: Vec<String> = self.not_covered.iter().map(Gap::describe).collect();
+            let gaps: Vec<String> = self
+                .not_covered
+                .iter()
+                .map(ReconciliationBlindSpot::describe)
+                .collect();
             sentence = format!("{sentence}. Not covered: {}", gaps.join("; "));
         }
         Some(sentence)
     }
 
-    /// Says how far a comparison got that was cut short, and how to finish it.
-    pub fn progress(&self, now: Instant) -> Option<String> {
-        let is_unfinished = matches!(self.status, Status::NotStarted | Status::CatchingUp);
-        self.warning(UnfinishedWindow::IsNotKnown, now)
+    /// Says how far a live reconciliation got before it was cut short, and how to finish it.
+    pub fn describe_unfinished_progress(&self, now: Instant) -> Option<String> {
+        let is_unfinished = matches!(
+            self.status,
+            LiveReconciliationStatus::NotStarted | LiveReconciliationStatus::CatchingUp
+        );
+        self.not_known_reason(PartialReconciliationPolicy::IsNotKnown, now)
             .filter(|_| is_unfinished)
     }
 
     /// Returns the reason why a rule without findings is still NOT KNOWN, if there is one.
-    fn warning(&self, unfinished: UnfinishedWindow, now: Instant) -> Option<String> {
+    fn not_known_reason(
+        &self,
+        unfinished: PartialReconciliationPolicy,
+        now: Instant,
+    ) -> Option<String> {
         let provider = &self.provider;
         let why = match (&self.status, self.compared) {
-            (Status::Partial { .. }, _) => return None,
-            (Status::NotKnown { why }, _) => why.clone(),
-            (Status::NotStarted | Status::CatchingUp, _)
-                if unfinished == UnfinishedWindow::IsNotKnown =>
+            (LiveReconciliationStatus::Partial { .. }, _) => return None,
+            (LiveReconciliationStatus::NotKnown { why }, _) => why.clone(),
+            (LiveReconciliationStatus::NotStarted | LiveReconciliationStatus::CatchingUp, _)
+                if unfinished == PartialReconciliationPolicy::IsNotKnown =>
             {
-                let asks_rows = self.not_covered.contains(&Gap::NoList);
-                let progress = match self.extent(now) {
+                let asks_rows = self.not_covered.contains(&ReconciliationBlindSpot::NoList);
+                let progress = match self.describe_compared_period(now) {
                     _ if asks_rows => "some unpaid payments have not been looked up yet".to_owned(),
-                    Some(extent) if self.status == Status::CatchingUp => {
+                    Some(extent) if self.status == LiveReconciliationStatus::CatchingUp => {
                         format!("so far only the last {extent}")
                     }
                     Some(extent) => format!("the last {extent}, but some charges are still unread"),
                     None => "no part of the window is finished yet".to_owned(),
                 };
-                format!("{progress}. {HOW_TO_FINISH}")
+                format!("{progress}. {UNFINISHED_RECONCILIATION_HINT}")
             }
-            (Status::NotStarted, _) | (_, None) => "the comparison is still running".to_owned(),
+            (LiveReconciliationStatus::NotStarted, _) | (_, None) => {
+                "the comparison is still running".to_owned()
+            }
             _ if self.expires_at.is_some_and(|at| at < now) => {
-                format!("the last {}", self.extent(now)?)
+                format!("the last {}", self.describe_compared_period(now)?)
             }
-            (Status::CatchingUp | Status::Compared, _) => return None,
+            (LiveReconciliationStatus::CatchingUp | LiveReconciliationStatus::Compared, _) => {
+                return None;
+            }
         };
         Some(format!("charges at {provider} are not compared: {why}"))
     }
 }
 
-/// How to report a window of which only the newest part has been compared.
+/// How to report a reconciliation window of which only the newest part has been compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UnfinishedWindow {
+pub enum PartialReconciliationPolicy {
     /// The rule holds so far. The console uses this, because it shows how much was compared.
     HoldsSoFar,
     /// The rule is NOT KNOWN, because an exit code cannot express a partial result.
     IsNotKnown,
 }
 
-/// Each rule's id, severity, sentence and next step.
-const RULES: [(&str, Severity, &str, &str); 6] = [
+/// The id, severity, sentence and advice on what to do next of each live reconciliation rule.
+const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 6] = [
     (
         "P1",
         Severity::Critical,
@@ -207,14 +236,16 @@ const RULES: [(&str, Severity, &str, &str); 6] = [
 ];
 
 /// Whether a rule is one of live reconciliation's.
-pub fn is_live_rule(id: &str) -> bool {
-    RULES.iter().any(|(known, ..)| *known == id)
+pub fn is_live_reconciliation_rule(id: &str) -> bool {
+    LIVE_RECONCILIATION_RULES
+        .iter()
+        .any(|(known, ..)| *known == id)
 }
 
-/// Reports the comparisons of all providers as rules. Without any comparison there are no such rules.
-pub fn rule_reports(
-    summaries: &[Summary],
-    unfinished: UnfinishedWindow,
+/// Reports the live reconciliation results of all providers as rules. Without any such result there are no such rules.
+pub fn reconciliation_rule_reports(
+    summaries: &[LiveReconciliationSummary],
+    unfinished: PartialReconciliationPolicy,
     now: Instant,
 ) -> Vec<RuleReport> {
     if summaries.is_empty() {
@@ -230,26 +261,26 @@ pub fn rule_reports(
             next: next.to_owned(),
             file: format!("the provider (API requests in the previous round: {requests})"),
         },
-        state: rule_state(id, summaries, unfinished, now),
+        state: reconciliation_rule_state(id, summaries, unfinished, now),
     };
-    RULES.into_iter().map(report).collect()
+    LIVE_RECONCILIATION_RULES.into_iter().map(report).collect()
 }
 
-fn rule_state(
+fn reconciliation_rule_state(
     rule: &str,
-    summaries: &[Summary],
-    unfinished: UnfinishedWindow,
+    summaries: &[LiveReconciliationSummary],
+    unfinished: PartialReconciliationPolicy,
     now: Instant,
 ) -> RuleState {
     let checked_at = summaries
         .iter()
-        .filter_map(Summary::asked_at)
+        .filter_map(LiveReconciliationSummary::provider_queried_at)
         .min()
         .unwrap_or(now);
     let findings = summaries.iter().flat_map(|summary| &summary.findings);
     let breaches: Vec<_> = findings
-        .filter(|finding| finding.kind.rule() == rule)
-        .map(Finding::breach)
+        .filter(|finding| finding.kind.rule_id() == rule)
+        .map(Finding::to_rule_violation)
         .collect();
     if let Some(since) = breaches.iter().filter_map(|breach| breach.at).min() {
         return RuleState::Violated {
@@ -260,21 +291,21 @@ fn rule_state(
     }
     if let Some(why) = summaries
         .iter()
-        .find_map(|one| one.warning(unfinished, now))
+        .find_map(|one| one.not_known_reason(unfinished, now))
     {
         return RuleState::NotKnown { why };
     }
     for summary in summaries {
-        if let Status::Partial { why } = &summary.status {
+        if let LiveReconciliationStatus::Partial { why } = &summary.status {
             return RuleState::Off { why: why.clone() };
         }
     }
     let catching_up = summaries
         .iter()
-        .filter(|summary| summary.status == Status::CatchingUp);
+        .filter(|summary| summary.status == LiveReconciliationStatus::CatchingUp);
     let since = catching_up.filter_map(|one| Some(one.compared?.from)).max();
     RuleState::Holds {
         checked_at,
-        reach: since.map_or(Reach::All(checked_at), Reach::Since),
+        reach: since.map_or(RuleCheckCoverage::All(checked_at), RuleCheckCoverage::Since),
     }
 }

@@ -4,16 +4,16 @@
 use serde::{Deserialize, Serialize};
 
 use super::finding::Finding;
-use crate::evidence::{ChargeDetails, Class, Observed, ObservedMoney};
+use crate::evidence::{ChargeAmounts, ChargeDetails, Class, Observed};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef};
 use crate::money::Money;
 use crate::time::{Instant, Seconds, age};
 
-/// A charge this young may not have been recorded yet.
-pub const GRACE: Seconds = Seconds(30);
+/// The time that the service has to record a new charge. A younger charge may not have been recorded yet.
+pub const NEW_CHARGE_GRACE_PERIOD: Seconds = Seconds(30);
 
 /// The longest time before a tracked charge is fetched again.
-pub(super) const LONGEST_PAUSE: Seconds = Seconds(6 * 3_600);
+pub(super) const MAX_CHARGE_REFETCH_INTERVAL: Seconds = Seconds(6 * 3_600);
 
 /// An id by which the provider can be asked about one charge.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ pub(super) enum Purchase {
 }
 
 impl Purchase {
-    pub fn database(&self) -> usize {
+    pub fn database_index(&self) -> usize {
         let (Self::Order(database, _) | Self::Payment(database, _)) = self;
         *database
     }
@@ -39,7 +39,7 @@ impl Purchase {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Presence {
+pub(super) enum PresenceAtProvider {
     Found,
     /// A row stores the id, and the provider does not know it.
     UnknownId,
@@ -48,16 +48,16 @@ pub(super) enum Presence {
 /// How a charge was last fetched. Only a list also reveals other charges from the same period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Source {
+pub(super) enum ChargeFetchMethod {
     List,
     Id,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Tracked {
+pub(super) struct TrackedCharge {
     pub charge: Observed,
-    pub presence: Presence,
-    pub source: Source,
+    pub presence: PresenceAtProvider,
+    pub source: ChargeFetchMethod,
     /// Whether the filter leaves it out. It is then judged only if a row stores it.
     pub is_filtered: bool,
     pub account: Option<ProviderAccount>,
@@ -71,8 +71,8 @@ pub(super) struct Tracked {
     pub is_placed_hold: bool,
 }
 
-impl Tracked {
-    /// Keeps nothing about the payer, because the state is written to disk.
+impl TrackedCharge {
+    /// Creates a tracked charge. It keeps nothing about the payer, because the reconciliation state is written to disk.
     pub fn new(mut charge: Observed, account: Option<ProviderAccount>, now: Instant) -> Self {
         charge.created_at = charge.details.paid_at.or(charge.created_at);
         charge.details = ChargeDetails {
@@ -81,8 +81,8 @@ impl Tracked {
         };
         Self {
             charge,
-            presence: Presence::Found,
-            source: Source::List,
+            presence: PresenceAtProvider::Found,
+            source: ChargeFetchMethod::List,
             is_filtered: false,
             account,
             read_at: now,
@@ -93,7 +93,7 @@ impl Tracked {
         }
     }
 
-    pub fn unknown(asked: ChargeId, now: Instant) -> Self {
+    pub fn for_unknown_id(asked: ChargeId, now: Instant) -> Self {
         let charge = Observed {
             provider_ref: asked.id,
             aliases: Vec::new(),
@@ -102,7 +102,7 @@ impl Tracked {
             provider_key: None,
             class: Class::Unrecognised,
             raw: String::new(),
-            money: ObservedMoney {
+            money: ChargeAmounts {
                 amount: 0,
                 captured: None,
                 refunded: None,
@@ -113,23 +113,23 @@ impl Tracked {
             details: ChargeDetails::default(),
         };
         Self {
-            presence: Presence::UnknownId,
+            presence: PresenceAtProvider::UnknownId,
             ..Self::new(charge, asked.account, now)
         }
     }
 
-    /// Copies ids, links and results from an earlier fetch of the charge. A list and a request by
-    /// id do not always return the same ids and links.
-    pub fn inherit(&mut self, earlier: Self) {
+    /// Copies ids, references and reconciliation results from an earlier fetch of the charge. A list and a request by
+    /// id do not always return the same ids and references.
+    pub fn merge_earlier_fetch(&mut self, earlier: Self) {
         let old = earlier.charge;
         for id in old.aliases.into_iter().chain([old.provider_ref]) {
-            if !self.charge.is(&id) {
+            if !self.charge.is_known_by_id(&id) {
                 self.charge.aliases.push(id);
             }
         }
         self.charge.order = self.charge.order.take().or(old.order);
         self.charge.reference = self.charge.reference.take().or(old.reference);
-        if self.presence == Presence::UnknownId || self.charge.created_at.is_none() {
+        if self.presence == PresenceAtProvider::UnknownId || self.charge.created_at.is_none() {
             self.charge.created_at = old.created_at;
         }
         self.purchase = earlier.purchase;
@@ -142,7 +142,7 @@ impl Tracked {
         &self.charge.provider_ref
     }
 
-    pub fn charge_id(&self) -> ChargeId {
+    pub fn id_with_account(&self) -> ChargeId {
         ChargeId {
             id: self.id().clone(),
             account: self.account.clone(),
@@ -153,43 +153,44 @@ impl Tracked {
         self.charge.created_at.unwrap_or(self.read_at)
     }
 
-    pub fn is_young(&self, now: Instant) -> bool {
-        GRACE.after(self.made_at()) > now
+    pub fn is_within_grace_period(&self, now: Instant) -> bool {
+        NEW_CHARGE_GRACE_PERIOD.after(self.made_at()) > now
     }
 
-    /// Whether it is time to read the charge again. The pause grows with its age, so that an old finding costs little.
-    pub fn is_stale(&self, now: Instant) -> bool {
-        let pause = Seconds(age(self.made_at(), now).0 / 10).min(LONGEST_PAUSE);
+    /// Whether it is time to fetch the charge again. The interval grows with the charge's age, so that an old mismatch
+    /// costs few requests.
+    pub fn is_due_for_refetch(&self, now: Instant) -> bool {
+        let pause = Seconds(age(self.made_at(), now).0 / 10).min(MAX_CHARGE_REFETCH_INTERVAL);
         self.read_at < now && pause.after(self.read_at) <= now
     }
 
-    /// What was captured, before refunds.
-    pub fn taken(&self) -> Money {
+    /// Returns the amount that was captured, before refunds.
+    pub fn captured_amount(&self) -> Money {
         let money = &self.charge.money;
         let captured = money.captured.filter(|captured| *captured > 0);
         Money::new(captured.unwrap_or(money.amount), &money.currency)
     }
 
     /// What was refunded or is being refunded, in minor units.
-    pub fn refunded(&self) -> i64 {
+    pub fn refunded_amount(&self) -> i64 {
         let stated = self.charge.money.refunded.unwrap_or(0);
         if stated == 0 && matches!(self.charge.class, Class::Reversed | Class::Refunding) {
-            self.taken().minor
+            self.captured_amount().minor
         } else {
             stated
         }
     }
 
     /// Whether part of the charged amount is neither refunded nor being refunded.
-    pub fn holds_money(&self) -> bool {
+    pub fn has_unrefunded_amount(&self) -> bool {
         matches!(
             self.charge.class,
             Class::Succeeded | Class::Disputed | Class::Refunding
-        ) && self.refunded() < self.taken().minor
+        ) && self.refunded_amount() < self.captured_amount().minor
     }
 
     /// Whether money may still be taken without any further step of the customer's.
-    pub fn is_under_way(&self) -> bool {
+    pub fn may_still_take_money(&self) -> bool {
         matches!(
             self.charge.class,
             Class::Pending | Class::Authorised | Class::Unrecognised

@@ -1,44 +1,53 @@
 //! Rows 14 to 18: the provider says there is no charge.
 
-use super::super::evidence::{Evidence, UnknownId};
+use super::super::evidence::{Evidence, UnknownIdReason};
 use super::super::payment::PaymentStatus;
-use super::super::record::{MOST_SIBLINGS, RecoveryPoint};
-use super::super::terms::Orders;
+use super::super::record::{MAX_SIBLING_PAYMENTS, RecoveryPoint};
+use super::super::terms::OrderPaymentModel;
 use super::super::time;
-use super::not_found::{NotFound, not_found};
-use super::{Case, Decision, ESCALATE, Step, TRIAGE, uncalibrated};
+use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
+use super::{
+    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, Step,
+    refuse_if_calibration_failed,
+};
 
-impl Case<'_> {
-    pub(super) fn absent(&self, latest: &Evidence) -> Decision {
+impl RecoveryInputs<'_> {
+    pub(super) fn decide_when_no_charge(&self, latest: &Evidence) -> Decision {
         if let Some(stored) = &self.detail.record.provider_ref {
             let unexplained = || {
                 format!(
                     "Our database stores charge {stored}, but the provider does not know that id."
                 )
             };
-            let why = latest.unknown_id();
-            let why = why.map_or_else(unexplained, UnknownId::into_reason);
-            return Decision::refuse(14, why, ESCALATE);
+            let why = latest.unknown_id_reason();
+            let why = why.map_or_else(unexplained, UnknownIdReason::into_reason);
+            return Decision::refuse(14, why, ESCALATION_ADVICE);
         }
         if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
             return Decision::refuse(
                 14,
                 "The record says that the payment was charged, but the provider shows no \
                  charge.",
-                ESCALATE,
+                ESCALATION_ADVICE,
             );
         }
-        if let Some(gone) = self.vanished(&[], false) {
-            return Decision::refuse(14, gone, TRIAGE);
+        if let Some(gone) = self.describe_vanished_charge(&[], false) {
+            return Decision::refuse(14, gone, MANUAL_RECONCILIATION_ADVICE);
         }
-        if let Some(why) = self.evidence.iter().find_map(Evidence::dispute) {
+        if let Some(why) = self
+            .evidence
+            .iter()
+            .find_map(Evidence::describe_operator_objection)
+        {
             return Decision::refuse(
                 14,
                 format!("{why} The look-ups no longer prove that there is no charge."),
-                ESCALATE,
+                ESCALATION_ADVICE,
             );
         }
-        if let Some(refusal) = uncalibrated(15, latest, "The provider shows no charge") {
+        if let Some(refusal) =
+            refuse_if_calibration_failed(15, latest, "The provider shows no charge")
+        {
             return refusal;
         }
         let Some(last_attempt) = self.detail.last_possible_attempt(self.policy) else {
@@ -49,7 +58,7 @@ impl Case<'_> {
                 "Escalate the record, or set last_send_after in [policy] and look up again.",
             );
         };
-        if let NotFound::NotYet { why, look_again } = not_found(
+        if let NoChargeVerdict::NotYet { why, look_again } = evaluate_no_charge_proof(
             self.evidence,
             last_attempt,
             self.policy,
@@ -63,10 +72,10 @@ impl Case<'_> {
         else {
             let why = "There is no charge, but it is not known how long the provider remembers the \
              idempotency key.";
-            return Decision::refuse(17, why, ESCALATE);
+            return Decision::refuse(17, why, ESCALATION_ADVICE);
         };
         let window_end = retention.after(first_use);
-        let in_the_way = match self.may_pay_the_order() {
+        let in_the_way = match self.describe_competing_payment() {
             None if self.policy.key_margin.after(self.now) < window_end => {
                 return Decision::new(16, Step::LetRetry);
             }
@@ -80,15 +89,15 @@ impl Case<'_> {
         let why = format!(
             "There is no charge, but a retry is not safe: {in_the_way}. After {} the payment \
              can be marked as not charged.",
-            time::since(over, self.now)
+            time::format_hh_mm_dated_unless_today(over, self.now)
         );
         Decision::wait(18, why, over)
     }
 
     /// Describes another payment that has paid the order or still may. A retry could then be a
     /// double charge.
-    fn may_pay_the_order(&self) -> Option<String> {
-        if self.detail.terms.orders == Orders::PaidSeveralTimes {
+    fn describe_competing_payment(&self) -> Option<String> {
+        if self.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
             return None;
         }
         let siblings = &self.detail.siblings;
@@ -101,7 +110,7 @@ impl Case<'_> {
         // The other payment's look-ups are not available here, so any status that is not final
         // counts as open. The same key cannot charge twice.
         let open = siblings.iter().find(|sibling| {
-            !sibling.status.is_final() && !sibling.is_same_intent(&self.detail.record.id)
+            !sibling.status.is_final() && !sibling.has_same_idempotency_key(&self.detail.record.id)
         });
         if let Some(open) = open {
             return Some(format!(
@@ -113,7 +122,7 @@ impl Case<'_> {
         let marked = siblings.iter().find(|sibling| {
             sibling.status == PaymentStatus::Failed
                 && sibling.provider_ref.is_none()
-                && !sibling.is_same_intent(&self.detail.record.id)
+                && !sibling.has_same_idempotency_key(&self.detail.record.id)
         });
         if let Some(marked) = marked {
             return Some(format!(
@@ -122,7 +131,7 @@ impl Case<'_> {
                 marked.payment
             ));
         }
-        (siblings.len() >= MOST_SIBLINGS)
+        (siblings.len() >= MAX_SIBLING_PAYMENTS)
             .then(|| "this order has too many payments for unstuck to read them all".to_owned())
     }
 }

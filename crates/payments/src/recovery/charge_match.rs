@@ -3,34 +3,36 @@
 
 use super::super::evidence::{ChargeOwner, Class, Observed};
 use super::super::money::Money;
-use super::{Case, ESCALATE, Refused, TRIAGE};
+use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, StepRefusal};
 
-impl Case<'_> {
-    /// Row 7: returns the reason why this charge cannot mark the payment as paid or failed. Charges
-    /// that match only the order, or belong to another payment, are not checked here.
-    pub(super) fn unfit(&self, hit: &Observed) -> Option<Refused> {
+impl RecoveryInputs<'_> {
+    /// Returns the reason why this charge cannot mark the payment as paid or failed (row 7 of the recovery table).
+    /// Charges that match only the order, or belong to another payment, are not checked here.
+    pub(super) fn refuse_unusable_charge(&self, hit: &Observed) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
-        match hit.owner(self.detail) {
-            ChargeOwner::ThisPayment => self.wrong_mode(hit).or_else(|| self.wrong_money(hit)),
-            ChargeOwner::Contested { ours, theirs } => Some(Refused::new(
+        match hit.owning_payment_or_order(self.detail) {
+            ChargeOwner::ThisPayment => self
+                .refuse_if_wrong_mode(hit)
+                .or_else(|| self.refuse_if_money_mismatch(hit)),
+            ChargeOwner::Contested { ours, theirs } => Some(StepRefusal::new(
                 format!("{name} carries our {ours}, but belongs to {theirs}."),
-                TRIAGE,
+                MANUAL_RECONCILIATION_ADVICE,
             )),
-            ChargeOwner::Unnamed => Some(Refused::new(
+            ChargeOwner::Unnamed => Some(StepRefusal::new(
                 format!(
                     "{name} ({}, {}) has no id that links it to any payment, so it may \
                      belong to this one.",
                     hit.class,
                     hit.money()
                 ),
-                ESCALATE,
+                ESCALATION_ADVICE,
             )),
             ChargeOwner::ThisOrder | ChargeOwner::Another { .. } => None,
         }
     }
 
     /// Returns a refusal if the charge may be in the wrong mode (test or live).
-    pub(super) fn wrong_mode(&self, hit: &Observed) -> Option<Refused> {
+    pub(super) fn refuse_if_wrong_mode(&self, hit: &Observed) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
         let why = match (self.policy.mode, hit.mode) {
             (Some(wanted), Some(seen)) if wanted != seen => {
@@ -41,12 +43,12 @@ impl Case<'_> {
             }
             (Some(_) | None, _) => return None,
         };
-        Some(Refused::new(why, ESCALATE))
+        Some(StepRefusal::new(why, ESCALATION_ADVICE))
     }
 
-    pub(super) fn wrong_money(&self, hit: &Observed) -> Option<Refused> {
+    pub(super) fn refuse_if_money_mismatch(&self, hit: &Observed) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
-        let refuse = |why: String| Some(Refused::new(why, ESCALATE));
+        let refuse = |why: String| Some(StepRefusal::new(why, ESCALATION_ADVICE));
         match hit.class {
             // A refund in progress leads to a wait, once the charge has passed the other checks.
             Class::Failed | Class::Refunding => return None,
@@ -116,8 +118,8 @@ impl Case<'_> {
     }
 }
 
-/// Whether a charge was refunded in full. One without a refunded amount counts as that, unless its
-/// adapter has added a caveat.
+/// Returns true if a charge was refunded in full. A reversed charge without a refunded amount counts as fully refunded,
+/// unless its adapter has added a caveat.
 pub fn is_fully_refunded(hit: &Observed) -> bool {
     hit.class == Class::Reversed
         && hit

@@ -3,35 +3,35 @@
 use super::super::evidence::{ChargeOwner, Class, LookupOutcome, Observed};
 use super::super::payment::PaymentStatus;
 use super::super::time::{self, Instant};
-use super::Case;
-use super::not_found::{NotFound, not_found};
+use super::RecoveryInputs;
+use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 
-impl Case<'_> {
+impl RecoveryInputs<'_> {
     /// Describes how the provider contradicts our database, using the newest state of each charge.
-    pub(super) fn contradicts_our_database(&self) -> Option<String> {
+    pub(super) fn describe_provider_contradiction(&self) -> Option<String> {
         let mut reported: Vec<&Observed> = Vec::new();
-        for (hit, at) in self.seen(false) {
+        for (hit, at) in self.observed_charges_newest_first(false) {
             if reported.iter().any(|newer| newer.is_same_charge(hit)) {
                 continue;
             }
             reported.push(hit);
-            if let Some(why) = self.denied(hit, at) {
+            if let Some(why) = self.describe_contradicting_charge(hit, at) {
                 return Some(why);
             }
         }
-        self.paid_but_absent()
+        self.describe_paid_without_charge()
     }
 
-    fn denied(&self, hit: &Observed, at: Instant) -> Option<String> {
+    fn describe_contradicting_charge(&self, hit: &Observed, at: Instant) -> Option<String> {
         let record = &self.detail.record;
         let paid = record.payment_status == Some(PaymentStatus::Succeeded);
         let recorded = paid
             && record
                 .provider_ref
                 .as_ref()
-                .is_some_and(|stored| hit.is(stored));
+                .is_some_and(|stored| hit.is_known_by_id(stored));
         let (name, money) = (&hit.provider_ref, hit.money());
-        match hit.owner(self.detail) {
+        match hit.owning_payment_or_order(self.detail) {
             ChargeOwner::ThisPayment => {}
             ChargeOwner::Contested { theirs, .. } if recorded => {
                 return Some(format!(
@@ -73,7 +73,7 @@ impl Case<'_> {
             .payment_status
             .as_ref()
             .map_or_else(|| "not known".to_owned(), ToString::to_string);
-        let at = time::dated(at, self.now);
+        let at = time::format_time_dated_unless_today(at, self.now);
         Some(format!(
             "Our database says {status}, but at {at} the provider reported that {name} \
              ({money}) is {message}."
@@ -82,7 +82,7 @@ impl Case<'_> {
 
     /// Describes a payment that our database shows as succeeded and for which the provider has no
     /// charge.
-    fn paid_but_absent(&self) -> Option<String> {
+    fn describe_paid_without_charge(&self) -> Option<String> {
         let record = &self.detail.record;
         if record.payment_status != Some(PaymentStatus::Succeeded) {
             return None;
@@ -102,21 +102,21 @@ impl Case<'_> {
             .detail
             .last_possible_attempt(self.policy)?
             .max(record.changed_at);
-        match not_found(
+        match evaluate_no_charge_proof(
             self.evidence,
             last_attempt,
             self.policy,
             self.terms,
             self.now,
         ) {
-            NotFound::Proven { latest, .. } => {
-                let at = time::dated(latest.started_at, self.now);
+            NoChargeVerdict::Proven { latest, .. } => {
+                let at = time::format_time_dated_unless_today(latest.started_at, self.now);
                 Some(format!(
                     "Our database says SUCCEEDED, but two look-ups, the last at {at}, found \
                      no charge."
                 ))
             }
-            NotFound::NotYet { .. } => None,
+            NoChargeVerdict::NotYet { .. } => None,
         }
     }
 }

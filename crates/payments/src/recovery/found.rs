@@ -2,36 +2,46 @@
 
 use super::super::evidence::{Absence, ChargeOwner, Class, Evidence, Observed};
 use super::super::payment::PaymentStatus;
-use super::super::record::MOST_SIBLINGS;
-use super::super::terms::{Finisher, Orders, PaymentRow, PaymentWrite, Writes};
+use super::super::record::MAX_SIBLING_PAYMENTS;
+use super::super::terms::{
+    OrderPaymentModel, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
+    RowWritesOnResume,
+};
 use super::super::time::{self, Instant, Seconds};
 use super::charge_match::is_fully_refunded;
-use super::{Case, Decision, ESCALATE, PAUSE, Refused, Step, TRIAGE, uncalibrated};
+use super::{
+    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
+    RecoveryInputs, Step, StepRefusal, refuse_if_calibration_failed,
+};
 
 /// An authorisation hold that expires within this time is escalated at once.
-const HOLD_WARNING: Seconds = Seconds(86_400);
+const HOLD_EXPIRY_ESCALATION_PERIOD: Seconds = Seconds(86_400);
 
-/// A look-up that found charges.
-pub(super) struct Found<'a> {
-    pub case: &'a Case<'a>,
+/// A provider look-up that found charges.
+pub(super) struct LookupWithCharges<'a> {
+    pub case: &'a RecoveryInputs<'a>,
     pub hits: &'a [Observed],
-    /// The requests that failed, if any.
+    /// The provider requests of the look-up that failed, if any.
     pub unanswered: Option<&'a str>,
-    /// Whether another charge could have been missed.
+    /// Whether the provider look-up could have missed another charge.
     pub others: Absence,
     pub latest: &'a Evidence,
 }
 
-impl Found<'_> {
-    pub(super) fn weigh(&self) -> Decision {
-        if let Some(decision) = self.order_already_paid() {
+impl LookupWithCharges<'_> {
+    pub(super) fn decide_next_step(&self) -> Decision {
+        if let Some(decision) = self.decide_if_order_already_paid() {
             return decision;
         }
-        if let Some(refusal) = self.hits.iter().find_map(|hit| self.case.unfit(hit)) {
+        if let Some(refusal) = self
+            .hits
+            .iter()
+            .find_map(|hit| self.case.refuse_unusable_charge(hit))
+        {
             return Decision::new(7, Step::Refuse(refusal));
         }
         if let Some(hit) = self
-            .owned_by(|owner| *owner == ChargeOwner::ThisPayment)
+            .filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisPayment)
             .iter()
             .find(|hit| hit.class == Class::Refunding)
         {
@@ -49,18 +59,18 @@ impl Found<'_> {
                     .after(self.latest.started_at),
             );
         }
-        let mut own = self.owned_by(|owner| *owner == ChargeOwner::ThisPayment);
-        let of_order = self.charges_of_the_order(&own);
+        let mut own = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisPayment);
+        let of_order = self.order_charges_for_this_payment(&own);
         let unfit = |hit: &&Observed| {
             let is_open = hit.class == Class::Open;
-            let wrong_money = || self.case.wrong_money(hit).filter(|_| !is_open);
-            self.case.wrong_mode(hit).or_else(wrong_money)
+            let wrong_money = || self.case.refuse_if_money_mismatch(hit).filter(|_| !is_open);
+            self.case.refuse_if_wrong_mode(hit).or_else(wrong_money)
         };
         if let Some(refusal) = of_order.iter().find_map(unfit) {
             return Decision::new(7, Step::Refuse(refusal));
         }
         if of_order.is_empty()
-            && let Some(refusal) = self.charged_twice(&own)
+            && let Some(refusal) = self.refuse_if_charged_twice(&own)
         {
             return Decision::new(8, Step::Refuse(refusal));
         }
@@ -75,7 +85,7 @@ impl Found<'_> {
                 "{} is {} ({}), which is not final.",
                 hit.provider_ref, hit.class, hit.raw
             );
-            Decision::wait(row, why, self.soon())
+            Decision::wait(row, why, self.next_lookup_time())
         };
         match (yes, moving.or(open), hold) {
             (Some(yes), Some(other), _) => {
@@ -83,10 +93,12 @@ impl Found<'_> {
                     "{} succeeded, but {} is still {}.",
                     yes.provider_ref, other.provider_ref, other.raw
                 );
-                Decision::wait(9, why, self.soon())
+                Decision::wait(9, why, self.next_lookup_time())
             }
-            (Some(yes), None, _) => self.conclude(yes).unwrap_or_else(|| self.adopt(yes)),
-            (None, Some(open), None) if moving.is_none() && self.is_abandoned() => {
+            (Some(yes), None, _) => self
+                .wait_or_refuse_if_inconclusive(yes)
+                .unwrap_or_else(|| self.decide_to_mark_as_paid(yes)),
+            (None, Some(open), None) if moving.is_none() && self.is_checkout_abandoned() => {
                 let name = &open.provider_ref;
                 Decision::refuse(
                     11,
@@ -101,37 +113,41 @@ impl Found<'_> {
                 )
             }
             (None, Some(other), _) => not_final(12, other),
-            (None, None, Some(hold)) => self.expiring(hold).unwrap_or_else(|| not_final(12, hold)),
-            (None, None, None) => self.all_declined(&own),
+            (None, None, Some(hold)) => self
+                .decide_on_expiring_hold(hold)
+                .unwrap_or_else(|| not_final(12, hold)),
+            (None, None, None) => self.decide_when_all_declined(&own),
         }
     }
 
     /// The charges that are tied only to the order and stand in for this payment's own.
     ///
     /// That is either the order's only charge, where no other payment can claim it, or charges that the customer never finished.
-    fn charges_of_the_order(&self, own: &[&Observed]) -> Vec<&Observed> {
+    fn order_charges_for_this_payment(&self, own: &[&Observed]) -> Vec<&Observed> {
         let detail = self.case.detail;
-        let mut hits = self.owned_by(|owner| *owner == ChargeOwner::ThisOrder);
+        let mut hits = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisOrder);
         hits.retain(|hit| hit.class != Class::Failed);
         let is_unpaid = |hit: &&Observed| matches!(hit.class, Class::Open | Class::Failed);
-        let is_only_claim = detail.terms.orders == Orders::PaidOnce
+        let is_only_claim = detail.terms.orders == OrderPaymentModel::PaidOnce
             && self.case.policy.unique_orders != Some(false)
             && detail.record.provider_ref.is_none()
-            && detail.siblings.len() < MOST_SIBLINGS
+            && detail.siblings.len() < MAX_SIBLING_PAYMENTS
             && detail
                 .siblings
                 .iter()
                 .all(|one| one.status == PaymentStatus::Failed)
             && own.iter().all(|hit| hit.class == Class::Failed)
             && matches!(hits.as_slice(), [only] if only.class != Class::Refunding);
-        let stands_in = hits.iter().all(|hit| hit.names_only_the_order(detail))
+        let stands_in = hits
+            .iter()
+            .all(|hit| hit.is_linked_only_by_order_id(detail))
             && (is_only_claim || hits.iter().chain(own).all(is_unpaid));
         if stands_in { hits } else { Vec::new() }
     }
 
-    /// Row 11a: refuses if an authorisation hold is about to expire, and otherwise waits and names
-    /// its expiry.
-    fn expiring(&self, hold: &Observed) -> Option<Decision> {
+    /// Refuses to recover the payment if an authorisation hold is about to expire, and otherwise waits and names its
+    /// expiry (row 11a of the recovery table).
+    fn decide_on_expiring_hold(&self, hold: &Observed) -> Option<Decision> {
         let expires_at = hold.details.hold_expires_at?;
         let why = format!(
             "{} is an authorisation hold of {} that is not captured. The hold expires on {}.",
@@ -139,38 +155,41 @@ impl Found<'_> {
             hold.money(),
             expires_at.format("%Y-%m-%d at %H:%M UTC")
         );
-        Some(if expires_at <= HOLD_WARNING.after(self.case.now) {
-            Decision::refuse(
-                11,
-                why,
-                "Escalate the record, so that the hold is captured or cancelled before then.",
-            )
-        } else {
-            Decision::wait(12, why, self.soon())
-        })
+        Some(
+            if expires_at <= HOLD_EXPIRY_ESCALATION_PERIOD.after(self.case.now) {
+                Decision::refuse(
+                    11,
+                    why,
+                    "Escalate the record, so that the hold is captured or cancelled before then.",
+                )
+            } else {
+                Decision::wait(12, why, self.next_lookup_time())
+            },
+        )
     }
 
-    /// Whether the customer has had time to finish. Where the last possible attempt is not known, the last change of the row counts.
-    fn is_abandoned(&self) -> bool {
+    /// Whether the customer has had time to complete the checkout. If the last possible charge attempt is not known,
+    /// the last change of the payment's row counts.
+    fn is_checkout_abandoned(&self) -> bool {
         let idle = self
             .case
             .policy
             .stuck_after
             .after(self.case.detail.record.changed_at);
         let since = self
-            .settles_at()
+            .last_attempt_visible_at()
             .unwrap_or_else(|| self.case.terms.settle.after(idle));
         self.latest.started_at > since
     }
 
-    fn owned_by(&self, wanted: impl Fn(&ChargeOwner) -> bool) -> Vec<&Observed> {
+    fn filter_charges_by_owner(&self, wanted: impl Fn(&ChargeOwner) -> bool) -> Vec<&Observed> {
         self.hits
             .iter()
-            .filter(|hit| wanted(&hit.owner(self.case.detail)))
+            .filter(|hit| wanted(&hit.owning_payment_or_order(self.case.detail)))
             .collect()
     }
 
-    fn soon(&self) -> Instant {
+    fn next_lookup_time(&self) -> Instant {
         self.case
             .policy
             .not_found_gap
@@ -178,14 +197,18 @@ impl Found<'_> {
             .after(self.latest.started_at)
     }
 
-    /// Returns the time from which a look-up shows the result of the last possible attempt, if that
-    /// is known.
-    fn settles_at(&self) -> Option<Instant> {
+    /// Returns the time from which a provider look-up shows the result of the last possible charge attempt, if that is
+    /// known.
+    fn last_attempt_visible_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
         let mut last_attempt = detail.last_possible_attempt(self.case.policy)?;
-        if detail.is_lease_held_by_person() {
+        if detail.is_lease_held_by_operator() {
             // An operator sends no charges, and the previous lease had expired when the hold began.
-            last_attempt = last_attempt.min(detail.workers_gone_at().unwrap_or(record.changed_at));
+            last_attempt = last_attempt.min(
+                detail
+                    .last_possible_worker_write()
+                    .unwrap_or(record.changed_at),
+            );
         }
         Some(
             self.case
@@ -195,41 +218,45 @@ impl Found<'_> {
         )
     }
 
-    /// Row 4: another payment paid the order, and this payment was charged as well. Charges in the
-    /// wrong mode, and charges that are not final, are left to later rows.
-    fn order_already_paid(&self) -> Option<Decision> {
+    /// Decides the recovery step if another payment paid the order and this payment was charged as well (row 4 of the
+    /// recovery table). Charges in the wrong mode, and charges that are not final, are left to later rows.
+    fn decide_if_order_already_paid(&self) -> Option<Decision> {
         let case = self.case;
-        if case.detail.terms.orders == Orders::PaidSeveralTimes {
+        if case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
             return None;
         }
         let siblings = &case.detail.siblings;
         let paid = siblings
             .iter()
             .find(|sibling| sibling.status == PaymentStatus::Succeeded)?;
-        let ours = self.owned_by(|owner| {
+        let ours = self.filter_charges_by_owner(|owner| {
             !matches!(owner, ChargeOwner::ThisOrder | ChargeOwner::Another { .. })
         });
         let held = ours.iter().any(|hit| hit.class == Class::Authorised);
         let settled = |hit: &&Observed| {
             matches!(hit.class, Class::Failed | Class::Authorised)
-                || (hit.class.moved_money()
-                    && hit.owner(case.detail) == ChargeOwner::ThisPayment
-                    && case.wrong_mode(hit).is_none())
+                || (hit.class.has_ever_moved_money()
+                    && hit.owning_payment_or_order(case.detail) == ChargeOwner::ThisPayment
+                    && case.refuse_if_wrong_mode(hit).is_none())
         };
         if !ours.iter().all(settled) {
             return None;
         }
         let moved: Vec<&Observed> = ours
             .into_iter()
-            .filter(|hit| hit.class.moved_money())
+            .filter(|hit| hit.class.has_ever_moved_money())
             .collect();
         let first = moved.first()?;
         if paid
             .provider_ref
             .as_ref()
-            .is_some_and(|stored| first.is(stored))
+            .is_some_and(|stored| first.is_known_by_id(stored))
         {
-            return Some(recorded_on(first, paid.payment.as_str(), 4));
+            return Some(refuse_charge_stored_elsewhere(
+                first,
+                paid.payment.as_str(),
+                4,
+            ));
         }
         let is_back = |hit: &&Observed| hit.class == Class::Refunding || is_fully_refunded(hit);
         if held && moved.iter().all(is_back) {
@@ -259,7 +286,10 @@ impl Found<'_> {
                     },
                 )
             };
-            return Some(self.conclude(only).unwrap_or_else(finish));
+            return Some(
+                self.wait_or_refuse_if_inconclusive(only)
+                    .unwrap_or_else(finish),
+            );
         }
         let theirs = paid
             .provider_ref
@@ -272,15 +302,15 @@ impl Found<'_> {
             first.provider_ref,
             first.money()
         );
-        Some(Decision::refuse(4, why, TRIAGE))
+        Some(Decision::refuse(4, why, MANUAL_RECONCILIATION_ADVICE))
     }
 
-    /// Row 8: several charges of the payment and its order moved money or still may, or the only
-    /// charge matches just the order.
-    fn charged_twice(&self, own: &[&Observed]) -> Option<Refused> {
-        let mut orders = self.owned_by(|owner| *owner == ChargeOwner::ThisOrder);
+    /// Refuses to recover the payment if several charges of it and its order moved money or still may, or if the only
+    /// charge matches just the order (row 8 of the recovery table).
+    fn refuse_if_charged_twice(&self, own: &[&Observed]) -> Option<StepRefusal> {
+        let mut orders = self.filter_charges_by_owner(|owner| *owner == ChargeOwner::ThisOrder);
         orders.retain(|hit| hit.class != Class::Failed);
-        if self.case.detail.terms.orders == Orders::PaidSeveralTimes {
+        if self.case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes {
             // A charge that another payment of the order stores is that payment's.
             let stored = self
                 .case
@@ -288,39 +318,39 @@ impl Found<'_> {
                 .siblings
                 .iter()
                 .filter_map(|sibling| sibling.provider_ref.as_ref());
-            orders.retain(|hit| !stored.clone().any(|stored| hit.is(stored)));
+            orders.retain(|hit| !stored.clone().any(|stored| hit.is_known_by_id(stored)));
         }
         let moved: Vec<&Observed> = own
             .iter()
             .copied()
-            .filter(|hit| hit.class.moved_money())
+            .filter(|hit| hit.class.has_ever_moved_money())
             .chain(orders.iter().copied())
             .collect();
         let describe =
             |hit: &Observed| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
         match (moved.as_slice(), orders.first()) {
-            ([first, second, ..], _) => Some(Refused::new(
+            ([first, second, ..], _) => Some(StepRefusal::new(
                 format!(
                     "This order has two charges: {} and {}. This is probably a double charge.",
                     describe(first),
                     describe(second)
                 ),
-                TRIAGE,
+                MANUAL_RECONCILIATION_ADVICE,
             )),
-            ([_], Some(other)) => Some(Refused::new(
+            ([_], Some(other)) => Some(StepRefusal::new(
                 format!(
                     "{} is for the same order, but was not made with this record's key.",
                     describe(other)
                 ),
-                TRIAGE,
+                MANUAL_RECONCILIATION_ADVICE,
             )),
             ([_], None) | ([], _) => None,
         }
     }
 
-    /// Returns a wait or a refusal if no conclusion is safe, because a request failed or an earlier
-    /// charge is missing.
-    fn conclude(&self, hit: &Observed) -> Option<Decision> {
+    /// Returns a decision to wait or to refuse if no conclusion is safe, because a provider request failed or a charge
+    /// that was found earlier is missing.
+    fn wait_or_refuse_if_inconclusive(&self, hit: &Observed) -> Option<Decision> {
         let (name, class) = (&hit.provider_ref, hit.class);
         if let Some(why) = self.unanswered {
             let why = format!(
@@ -330,27 +360,34 @@ impl Found<'_> {
             return Some(Decision::wait(
                 6,
                 why,
-                Seconds(PAUSE).after(self.latest.started_at),
+                Seconds(PROVIDER_RETRY_DELAY_SECONDS).after(self.latest.started_at),
             ));
         }
-        if let Some(gone) = self.case.vanished(self.hits, hit.class == Class::Succeeded) {
-            return Some(Decision::refuse(8, gone, TRIAGE));
+        if let Some(gone) = self
+            .case
+            .describe_vanished_charge(self.hits, hit.class == Class::Succeeded)
+        {
+            return Some(Decision::refuse(8, gone, MANUAL_RECONCILIATION_ADVICE));
         }
         let stored = self.case.detail.record.provider_ref.as_ref()?;
-        if self.hits.iter().any(|hit| hit.is(stored)) {
+        if self.hits.iter().any(|hit| hit.is_known_by_id(stored)) {
             return None;
         }
         Some(Decision::refuse(
             14,
             format!("Our database stores charge {stored}, but the provider shows only {name}."),
-            ESCALATE,
+            ESCALATION_ADVICE,
         ))
     }
 
-    /// Row 10: marks the payment as paid with its one successful charge, unless another row already
-    /// stores that charge.
-    fn adopt(&self, yes: &Observed) -> Decision {
-        let holds = |stored: &Option<_>| stored.as_ref().is_some_and(|stored| yes.is(stored));
+    /// Decides to mark the payment as paid with its one successful charge, unless another payment row already stores
+    /// that charge (row 10 of the recovery table).
+    fn decide_to_mark_as_paid(&self, yes: &Observed) -> Decision {
+        let holds = |stored: &Option<_>| {
+            stored
+                .as_ref()
+                .is_some_and(|stored| yes.is_known_by_id(stored))
+        };
         match self
             .case
             .detail
@@ -358,9 +395,12 @@ impl Found<'_> {
             .iter()
             .find(|sibling| holds(&sibling.provider_ref))
         {
-            Some(other) => recorded_on(yes, other.payment.as_str(), 7),
+            Some(other) => refuse_charge_stored_elsewhere(yes, other.payment.as_str(), 7),
             None => self
-                .lacks_rows(yes, Orders::NotMapped != self.case.detail.terms.orders)
+                .refuse_if_no_payment_row(
+                    yes,
+                    OrderPaymentModel::NotMapped != self.case.detail.terms.orders,
+                )
                 .unwrap_or_else(|| {
                     Decision::new(
                         10,
@@ -372,15 +412,15 @@ impl Found<'_> {
         }
     }
 
-    /// Row 9a: an operation without a payment row cannot be finished where the service writes that row first, or while an
-    /// order that is needed is not known.
-    fn lacks_rows(&self, hit: &Observed, needs_order: bool) -> Option<Decision> {
+    /// Refuses to finish an operation that has no payment row, if the service writes that row before calling the
+    /// provider, or if the order is needed and not known (row 9a of the recovery table).
+    fn refuse_if_no_payment_row(&self, hit: &Observed, needs_order: bool) -> Option<Decision> {
         let detail = self.case.detail;
         let name = &hit.provider_ref;
         if detail.record.payment.is_some() {
             return None;
         }
-        if detail.terms.payment_row == PaymentRow::First {
+        if detail.terms.payment_row == PaymentRowInsertTiming::First {
             let why = format!(
                 "{name} is this record's charge, but no payment row is linked to the record."
             );
@@ -402,8 +442,8 @@ impl Found<'_> {
         })
     }
 
-    /// Row 13: every charge of this payment was declined.
-    fn all_declined(&self, own: &[&Observed]) -> Decision {
+    /// Decides the recovery step when every charge of this payment was declined (row 13 of the recovery table).
+    fn decide_when_all_declined(&self, own: &[&Observed]) -> Decision {
         let Some(declined) = own.first() else {
             let names: Vec<&str> = self
                 .hits
@@ -415,13 +455,13 @@ impl Found<'_> {
                  one.",
                 names.join(", ")
             );
-            return Decision::refuse(8, why, ESCALATE);
+            return Decision::refuse(8, why, ESCALATION_ADVICE);
         };
-        if let Some(decision) = self.conclude(declined) {
+        if let Some(decision) = self.wait_or_refuse_if_inconclusive(declined) {
             return decision;
         }
         let name = &declined.provider_ref;
-        let Some(settled) = self.settles_at() else {
+        let Some(settled) = self.last_attempt_visible_at() else {
             let why = format!(
                 "{name} was declined, but our database does not show the latest time at \
                  which the payment may have been sent again."
@@ -434,11 +474,13 @@ impl Found<'_> {
             let why = format!(
                 "{name} was declined. If a later attempt succeeded, the provider may not show \
                  that charge until {}.",
-                time::dated(settled, self.case.now)
+                time::format_time_dated_unless_today(settled, self.case.now)
             );
-            return Decision::wait(13, why, settled.max(self.soon()));
+            return Decision::wait(13, why, settled.max(self.next_lookup_time()));
         }
-        if let Some(refusal) = uncalibrated(13, self.latest, &format!("{name} was declined")) {
+        if let Some(refusal) =
+            refuse_if_calibration_failed(13, self.latest, &format!("{name} was declined"))
+        {
             return refusal;
         }
         if self.others == Absence::MayHaveMissed {
@@ -452,13 +494,13 @@ impl Found<'_> {
         }
         let needs_order = matches!(
             self.case.detail.terms.fail,
-            Finisher::Function(Writes {
-                payment: PaymentWrite::InsertWithOrder,
+            ResumeExecutor::Function(RowWritesOnResume {
+                payment: PaymentRowWriteOnResume::InsertWithOrder,
                 ..
             })
         );
-        if !self.case.detail.terms.fails_without_payment()
-            && let Some(refusal) = self.lacks_rows(declined, needs_order)
+        if !self.case.detail.terms.fails_without_payment_row()
+            && let Some(refusal) = self.refuse_if_no_payment_row(declined, needs_order)
         {
             return refusal;
         }
@@ -473,14 +515,14 @@ impl Found<'_> {
     }
 }
 
-/// Refuses because another payment already stores the charge.
-fn recorded_on(hit: &Observed, payment: &str, row: u8) -> Decision {
+/// Refuses to recover the payment, because another payment already stores the charge's id.
+fn refuse_charge_stored_elsewhere(hit: &Observed, payment: &str, row: u8) -> Decision {
     Decision::refuse(
         row,
         format!(
             "Charge {} is already stored on payment {payment}.",
             hit.provider_ref
         ),
-        TRIAGE,
+        MANUAL_RECONCILIATION_ADVICE,
     )
 }

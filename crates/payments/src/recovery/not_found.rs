@@ -2,22 +2,22 @@
 //! records and payments marked failed.
 
 use super::super::evidence::{Absence, Evidence, LookupOutcome};
-use super::super::policy::{Policy, ProviderTerms};
+use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::{self, Instant};
 
-/// Whether the look-ups of a payment prove that it has no charge.
+/// Whether the provider look-ups of a payment prove that it has no charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NotFound<'e> {
+pub enum NoChargeVerdict<'e> {
     /// Nothing was charged. These two look-ups prove it together.
     Proven {
         first: &'e Evidence,
-        /// The later look-up, which confirms the first.
+        /// The later of two empty provider look-ups, which confirms the first.
         latest: &'e Evidence,
     },
     NotYet {
-        /// A sentence that says what is missing.
+        /// A sentence that says what is missing to prove that there is no charge.
         why: String,
-        /// The earliest time at which another look-up is useful.
+        /// The earliest time at which another provider look-up is useful.
         look_again: Instant,
     },
 }
@@ -33,14 +33,14 @@ pub enum NotFound<'e> {
 /// `policy.not_found_gap_max` apart. There is no proof if any look-up is disputed or ever found a
 /// charge, even a declined one. Failed look-ups are ignored. The caller decides how recent the
 /// proof must be: an old proof stays valid while nothing new is sent.
-pub fn not_found<'e>(
+pub fn evaluate_no_charge_proof<'e>(
     look_ups: &'e [Evidence],
     last_attempt: Instant,
     policy: &Policy,
-    terms: &ProviderTerms,
+    terms: &ProviderGuarantees,
     now: Instant,
-) -> NotFound<'e> {
-    let not_yet = |why: String, look_again: Instant| NotFound::NotYet {
+) -> NoChargeVerdict<'e> {
+    let not_yet = |why: String, look_again: Instant| NoChargeVerdict::NotYet {
         why,
         look_again: look_again.max(now),
     };
@@ -62,16 +62,19 @@ pub fn not_found<'e>(
         .find_map(|one| Some((one, one.charges().first()?)))
     {
         let (at, name, class) = (
-            time::dated(seen.started_at, now),
+            time::format_time_dated_unless_today(seen.started_at, now),
             &charge.provider_ref,
             charge.class,
         );
         return not_yet(format!("The look-up at {at} found {name} ({class})."), next);
     }
-    if let Some(why) = look_ups.iter().find_map(Evidence::dispute) {
+    if let Some(why) = look_ups
+        .iter()
+        .find_map(Evidence::describe_operator_objection)
+    {
         return not_yet(format!("{why} A person has to decide."), next);
     }
-    if !could_not_miss(latest) {
+    if !is_reliably_empty_lookup(latest) {
         return not_yet(
             "NOT FOUND, but this kind of look-up can miss a charge, so it does not prove \
              that there is none."
@@ -87,7 +90,7 @@ pub fn not_found<'e>(
         let apart = time::age(earlier.started_at, latest.started_at);
         earlier.started_at > settled
             && (gap..=policy.not_found_gap_max).contains(&apart)
-            && could_not_miss(earlier)
+            && is_reliably_empty_lookup(earlier)
     };
     let Some(first) = known
         .filter(agrees)
@@ -102,10 +105,10 @@ pub fn not_found<'e>(
             next,
         );
     };
-    NotFound::Proven { first, latest }
+    NoChargeVerdict::Proven { first, latest }
 }
 
-fn could_not_miss(evidence: &Evidence) -> bool {
+fn is_reliably_empty_lookup(evidence: &Evidence) -> bool {
     matches!(
         evidence.outcome,
         LookupOutcome::NotFound {

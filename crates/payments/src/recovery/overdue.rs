@@ -1,27 +1,29 @@
 //! Limits how long a payment may wait, for a provider whose terms have `escalate_after`.
 
 use super::super::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome};
-use super::super::policy::{Policy, ProviderTerms};
+use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::Instant;
-use super::{Case, Decision, Step};
+use super::{Decision, RecoveryInputs, Step};
 
-const DASHBOARD: &str = "Check the payment in the provider's dashboard, and escalate the record.";
+const CHECK_DASHBOARD_ADVICE: &str =
+    "Check the payment in the provider's dashboard, and escalate the record.";
 
-/// The rows that wait for a charge to become final.
-const NOT_FINAL: [u8; 3] = [9, 12, 13];
+/// The rows of the recovery table that wait for a charge to become final.
+const RECOVERY_ROWS_AWAITING_CHARGE: [u8; 3] = [9, 12, 13];
 
-/// The rows that wait for a refund, and the row that waits for the provider to respond.
-const REFUNDING: [u8; 2] = [4, 7];
-const UNREACHABLE: u8 = 6;
+/// The rows of the recovery table that wait for a refund. The next constant is the row that waits for the provider to
+/// respond.
+const RECOVERY_ROWS_AWAITING_REFUND: [u8; 2] = [4, 7];
+const PROVIDER_UNREACHABLE_RECOVERY_ROW: u8 = 6;
 
 /// Returns advice on when to escalate, for a wait that has no deadline because its start is not
 /// known.
-fn undated_limit(row: u8) -> Option<&'static str> {
-    if REFUNDING.contains(&row) {
+fn advice_for_open_ended_wait(row: u8) -> Option<&'static str> {
+    if RECOVERY_ROWS_AWAITING_REFUND.contains(&row) {
         Some(
             "If the refund was requested more than 14 days ago, check it in the provider's dashboard and escalate it.",
         )
-    } else if row == UNREACHABLE {
+    } else if row == PROVIDER_UNREACHABLE_RECOVERY_ROW {
         Some(
             "If this lasts for 15 minutes, check the payment in the provider's dashboard and escalate it.",
         )
@@ -30,15 +32,15 @@ fn undated_limit(row: u8) -> Option<&'static str> {
     }
 }
 
-/// Explains why an empty look-up will never become proof. Returns `None` while a charge may still
-/// appear, and if the look-up could not have missed one.
-pub fn unprovable_absence(
+/// Explains why an empty provider look-up will never prove that there is no charge. Returns `None` while a charge may
+/// still appear, and if the look-up could not have missed one.
+pub fn explain_why_no_charge_unprovable(
     latest: &Evidence,
     last_attempt: Instant,
     policy: &Policy,
-    terms: &ProviderTerms,
+    terms: &ProviderGuarantees,
 ) -> Option<String> {
-    let why = may_have_missed(latest)?;
+    let why = inconclusive_lookup_details(latest)?;
     let settled = policy.skew.after(terms.settle.after(last_attempt));
     (terms.escalate_after.is_some() && latest.started_at > settled).then(|| {
         format!(
@@ -50,7 +52,7 @@ pub fn unprovable_absence(
 }
 
 /// Returns the details of a look-up that found nothing and could have missed a charge.
-fn may_have_missed(evidence: &Evidence) -> Option<&str> {
+fn inconclusive_lookup_details(evidence: &Evidence) -> Option<&str> {
     match &evidence.outcome {
         LookupOutcome::NotFound { absence, why } => {
             (*absence == Absence::MayHaveMissed).then_some(why)
@@ -59,13 +61,18 @@ fn may_have_missed(evidence: &Evidence) -> Option<&str> {
     }
 }
 
-fn date(at: Instant) -> String {
+fn format_date_and_time(at: Instant) -> String {
     at.format("%Y-%m-%d at %H:%M UTC").to_string()
 }
 
-impl Case<'_> {
-    /// Replaces a wait by a refusal once more time cannot help, and otherwise says when that will be.
-    pub(super) fn unless_overdue(&self, decision: Decision, latest: &Evidence) -> Decision {
+impl RecoveryInputs<'_> {
+    /// Replaces a recovery decision to wait with a refusal once more time cannot help. Until then, it adds to the
+    /// decision when that point will be reached.
+    pub(super) fn refuse_if_wait_is_overdue(
+        &self,
+        decision: Decision,
+        latest: &Evidence,
+    ) -> Decision {
         let (Some(limit), Step::Wait { why, look_again }) =
             (self.terms.escalate_after, &decision.step)
         else {
@@ -73,40 +80,47 @@ impl Case<'_> {
         };
         let last_attempt = self.detail.last_possible_attempt(self.policy);
         let since = last_attempt.unwrap_or(self.detail.record.changed_at);
-        if let Some(why) = unprovable_absence(latest, since, self.policy, self.terms) {
-            return Decision::refuse(decision.row, why, DASHBOARD);
+        if let Some(why) = explain_why_no_charge_unprovable(latest, since, self.policy, self.terms)
+        {
+            return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
         }
         let settled = self.policy.skew.after(self.terms.settle.after(since));
-        if may_have_missed(latest).is_some() {
+        if inconclusive_lookup_details(latest).is_some() {
             let why = format!(
                 "{why} If nothing is found by {}, escalate it.",
-                date(settled)
+                format_date_and_time(settled)
             );
             return Decision::wait(decision.row, why, *look_again);
         }
-        if let Some(limit) = undated_limit(decision.row) {
+        if let Some(limit) = advice_for_open_ended_wait(decision.row) {
             return Decision::wait(decision.row, format!("{why} {limit}"), *look_again);
         }
-        if !NOT_FINAL.contains(&decision.row) {
+        if !RECOVERY_ROWS_AWAITING_CHARGE.contains(&decision.row) {
             return decision;
         }
-        let unrecognised = latest.deciding_charges().into_iter().find(|hit| {
-            hit.class == Class::Unrecognised
-                && !matches!(hit.owner(self.detail), ChargeOwner::Another { .. })
-        });
+        let unrecognised = latest
+            .charges_for_recovery_decision()
+            .into_iter()
+            .find(|hit| {
+                hit.class == Class::Unrecognised
+                    && !matches!(
+                        hit.owning_payment_or_order(self.detail),
+                        ChargeOwner::Another { .. }
+                    )
+            });
         if let Some(hit) = unrecognised {
             let why = format!(
                 "The outcome of {} is NOT KNOWN: {} reports \"{}\", which unstuck cannot judge.",
                 hit.provider_ref, latest.provider, hit.raw
             );
-            return Decision::refuse(decision.row, why, DASHBOARD);
+            return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
         }
         // A decline needs the settle time before it can end the payment.
         let deadline = limit.after(since).max(settled);
-        let date = date(deadline);
+        let date = format_date_and_time(deadline);
         if latest.started_at > deadline {
             let why = format!("{why} It should have been final by {date}.");
-            return Decision::refuse(decision.row, why, DASHBOARD);
+            return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
         }
         let why = format!("{why} If that has not changed by {date}, escalate it.");
         Decision::wait(decision.row, why, *look_again)

@@ -6,26 +6,30 @@
 use super::super::evidence::Observed;
 use super::super::payment::PaymentStatus;
 use super::super::terms::{
-    ColumnWrite, Finisher, OrderStanding, Orders, PaymentWrite, RecordWrite, Writes,
+    ColumnWriteOnResume, IdempotencyRecordWrite, OrderPaymentModel, OrderStatusCategory,
+    PaymentRowWriteOnResume, ResumeExecutor, RowWritesOnResume,
 };
-use super::{Case, Decision, ESCALATE, Refused, Step, TRIAGE};
+use super::{
+    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, Step, StepRefusal,
+};
 
-impl Case<'_> {
-    /// Turns a step into a refusal if our own rows speak against it. The row of the table stays.
-    pub(super) fn unless_unserved(&self, decision: Decision) -> Decision {
+impl RecoveryInputs<'_> {
+    /// Turns a recovery step into a refusal if the state of our own database rows rules it out. The decision keeps its
+    /// row number in the recovery table.
+    pub(super) fn refuse_if_our_data_forbids_step(&self, decision: Decision) -> Decision {
         let terms = &self.detail.terms;
         let refusal = match &decision.step {
             Step::Adopt { charge } => self
-                .ended_otherwise(&PaymentStatus::Succeeded)
-                .or_else(|| self.order_cannot_be_paid(charge))
-                .or_else(|| self.incomplete_writes(terms.adopt, "adopt"))
-                .or_else(|| self.useless_step(charge)),
+                .refuse_if_final_status_differs(&PaymentStatus::Succeeded)
+                .or_else(|| self.refuse_if_order_cannot_be_paid(charge))
+                .or_else(|| self.refuse_if_finish_config_incomplete(terms.adopt, "adopt"))
+                .or_else(|| self.refuse_if_app_action_had_no_effect(charge)),
             Step::FinishAsFailed { .. }
             | Step::FinishAsReversed { .. }
             | Step::FinishAsNotCharged => self
-                .ended_otherwise(&PaymentStatus::Failed)
-                .or_else(|| self.incomplete_writes(terms.fail, "fail")),
-            Step::LetRetry => self.ended_otherwise(&PaymentStatus::Pending),
+                .refuse_if_final_status_differs(&PaymentStatus::Failed)
+                .or_else(|| self.refuse_if_finish_config_incomplete(terms.fail, "fail")),
+            Step::LetRetry => self.refuse_if_final_status_differs(&PaymentStatus::Pending),
             Step::Refuse(_) | Step::NothingToDo | Step::LookUpFirst { .. } | Step::Wait { .. } => {
                 None
             }
@@ -36,8 +40,9 @@ impl Case<'_> {
         })
     }
 
-    /// A final payment is never changed. Its record can be finished only with the same result.
-    fn ended_otherwise(&self, wanted: &PaymentStatus) -> Option<Refused> {
+    /// Refuses the recovery step if the payment already has a final status other than `wanted`. A final payment is
+    /// never changed, and its idempotency record can be finished only with the same result.
+    fn refuse_if_final_status_differs(&self, wanted: &PaymentStatus) -> Option<StepRefusal> {
         let record = &self.detail.record;
         let (payment, status) = record
             .payment
@@ -47,11 +52,11 @@ impl Case<'_> {
             let why = format!(
                 "Payment {payment} is already {status}, and the provider does not confirm that."
             );
-            Refused::new(why, TRIAGE)
+            StepRefusal::new(why, MANUAL_RECONCILIATION_ADVICE)
         })
     }
 
-    fn order_cannot_be_paid(&self, charge: &Observed) -> Option<Refused> {
+    fn refuse_if_order_cannot_be_paid(&self, charge: &Observed) -> Option<StepRefusal> {
         let terms = &self.detail.terms;
         let (id, order) = self
             .detail
@@ -60,48 +65,55 @@ impl Case<'_> {
             .as_ref()
             .zip(terms.rows.order.as_ref())?;
         let write = match terms.adopt {
-            Finisher::Function(writes) if order.must_be_paid || order.version.is_some() => {
+            ResumeExecutor::Function(writes) if order.must_be_paid || order.version.is_some() => {
                 Some(writes.order)
             }
-            Finisher::Function(_) | Finisher::Service => None,
+            ResumeExecutor::Function(_) | ResumeExecutor::Service => None,
         };
         let charged = format!("{} charged {}", charge.provider_ref, charge.money());
-        let status = order.label();
+        let status = order.status_label();
         match (order.standing, write) {
-            (OrderStanding::Cancelled, None) if terms.orders != Orders::PaidOnce => None,
-            (OrderStanding::Cancelled, _) | (OrderStanding::Expired, Some(_)) => {
-                Some(Refused::new(
+            (OrderStatusCategory::Cancelled, None)
+                if terms.orders != OrderPaymentModel::PaidOnce =>
+            {
+                None
+            }
+            (OrderStatusCategory::Cancelled, _) | (OrderStatusCategory::Expired, Some(_)) => {
+                Some(StepRefusal::new(
                     format!("{charged}, but order {id} is {status}."),
                     "Escalate the record: someone has to restore the order or refund the charge.",
                 ))
             }
-            (OrderStanding::Missing, Some(_)) => Some(Refused::new(
+            (OrderStatusCategory::Missing, Some(_)) => Some(StepRefusal::new(
                 format!(
                     "{charged}, but order {id} has no row, or the mapping's `only` leaves it out."
                 ),
-                ESCALATE,
+                ESCALATION_ADVICE,
             )),
-            (OrderStanding::Unclear, Some(_)) => Some(Refused::new(
+            (OrderStatusCategory::Unclear, Some(_)) => Some(StepRefusal::new(
                 format!(
                     "{charged}, but order {id} is {status}, which both paid and unpaid orders are."
                 ),
                 "If that status means paid or cancelled, list it under `paid` or `cancelled` in the \
                  mapping of the orders. Otherwise escalate the record.",
             )),
-            (OrderStanding::Unpaid | OrderStanding::Advanced, Some(ColumnWrite::None))
-                if order.must_be_paid =>
-            {
-                Some(Refused::new(
-                    format!("{charged}, but [finish.adopt] would leave order {id} unpaid."),
-                    "Add orders = { … } with the paid status to it, and run unstuck install --apply.",
-                ))
-            }
+            (
+                OrderStatusCategory::Unpaid | OrderStatusCategory::Advanced,
+                Some(ColumnWriteOnResume::None),
+            ) if order.must_be_paid => Some(StepRefusal::new(
+                format!("{charged}, but [finish.adopt] would leave order {id} unpaid."),
+                "Add orders = { … } with the paid status to it, and run unstuck install --apply.",
+            )),
             _ => None,
         }
     }
 
-    fn incomplete_writes(&self, finisher: Finisher, step: &str) -> Option<Refused> {
-        let Finisher::Function(Writes {
+    fn refuse_if_finish_config_incomplete(
+        &self,
+        finisher: ResumeExecutor,
+        step: &str,
+    ) -> Option<StepRefusal> {
+        let ResumeExecutor::Function(RowWritesOnResume {
             payment,
             record,
             expiry,
@@ -114,9 +126,9 @@ impl Case<'_> {
         if let Some(id) = own
             .payment
             .as_ref()
-            .filter(|_| payment == PaymentWrite::Never)
+            .filter(|_| payment == PaymentRowWriteOnResume::Never)
         {
-            return Some(Refused::new(
+            return Some(StepRefusal::new(
                 format!("[finish.{step}] would leave payment {id} unfinished."),
                 "Add payments = { … } with its new status, and run unstuck install --apply.",
             ));
@@ -124,8 +136,8 @@ impl Case<'_> {
         // A column that is also the lease ends with an operator's hold.
         let ends = self.detail.terms.rows.expires_at?;
         let expires = ends <= self.now || Some(ends) == own.lease.until;
-        (expires && record != RecordWrite::None && expiry == ColumnWrite::None).then(|| {
-            Refused::new(
+        (expires && record != IdempotencyRecordWrite::None && expiry == ColumnWriteOnResume::None).then(|| {
+            StepRefusal::new(
                 format!(
                     "[finish.{step}] would leave the record expired, so the client's retry would run \
                      again and could charge twice."
@@ -136,12 +148,13 @@ impl Case<'_> {
         })
     }
 
-    /// Refuses an application's step that has already had no effect.
-    fn useless_step(&self, charge: &Observed) -> Option<Refused> {
+    /// Refuses to ask the team's application to record the payment again if that was already tried once and had no
+    /// effect.
+    fn refuse_if_app_action_had_no_effect(&self, charge: &Observed) -> Option<StepRefusal> {
         let terms = &self.detail.terms;
         terms.application.as_ref()?;
         terms.rows.fruitless_decision.map(|decision| {
-            Refused::new(
+            StepRefusal::new(
                 format!(
                     "Decision {decision} gave your application its step for {}, and the payment is still \
                      not recorded. The step is not offered again, because an application that cannot \

@@ -6,17 +6,22 @@ use strum::VariantArray as _;
 use super::super::evidence::{Class, Evidence, LookupOutcome, Observed};
 use super::super::ids::{Holder, PaymentId, ProviderRef};
 use super::super::payment::PaymentStatus;
-use super::super::record::{RecordDetail, RecordStatus, Sibling};
-use super::{ago, asked, foreign, found, hit, nothing, now, order_only, paid, stuck};
+use super::super::record::{RecordDetail, RecordStatus, SiblingPayment};
+use super::{
+    charge_matching_order_only, charge_of_another_order, charge_of_sample_payment, empty_lookup,
+    lookup_with_charges, lookup_with_outcome, paid_sibling_payment, sample_now,
+    seconds_before_sample_now, stuck_record_detail,
+};
 
-fn any_class() -> impl Strategy<Value = Class> {
+fn any_charge_state() -> impl Strategy<Value = Class> {
     prop::sample::select(Class::VARIANTS)
 }
 
-/// Charges of this payment, of its order, of both this payment and another order, of nobody.
-fn any_hit() -> impl Strategy<Value = Observed> {
+/// Generates a charge that belongs to the sample payment, only to its order, to both the payment and another order, or
+/// to nobody.
+fn any_observed_charge() -> impl Strategy<Value = Observed> {
     (
-        any_class(),
+        any_charge_state(),
         0_u8..4,
         0_u8..8,
         prop::sample::select(vec![12_840_i64, 12_840, 1, 0]),
@@ -25,19 +30,19 @@ fn any_hit() -> impl Strategy<Value = Observed> {
         .prop_map(|(class, number, owner, amount, refunded)| {
             let name = format!("ch_{number}");
             let mut hit = match owner {
-                0 => order_only(&name, class),
-                1 => foreign(hit(&name, class)),
+                0 => charge_matching_order_only(&name, class),
+                1 => charge_of_another_order(charge_of_sample_payment(&name, class)),
                 2 => Observed {
                     reference: Some(PaymentId::new("pay_9")),
-                    ..hit(&name, class)
+                    ..charge_of_sample_payment(&name, class)
                 },
                 3 => Observed {
                     reference: None,
                     order: None,
                     provider_key: None,
-                    ..hit(&name, class)
+                    ..charge_of_sample_payment(&name, class)
                 },
-                _ => hit(&name, class),
+                _ => charge_of_sample_payment(&name, class),
             };
             hit.money.amount = amount;
             if refunded {
@@ -47,17 +52,17 @@ fn any_hit() -> impl Strategy<Value = Observed> {
         })
 }
 
-/// Up to three look-ups with whatever charges.
-pub fn any_evidence() -> impl Strategy<Value = Vec<Evidence>> {
+/// Generates up to three provider look-ups with arbitrary charges.
+pub fn any_lookup_history() -> impl Strategy<Value = Vec<Evidence>> {
     let one = (
         0_u64..3_000,
-        prop::option::of(prop::collection::vec(any_hit(), 0..4)),
+        prop::option::of(prop::collection::vec(any_observed_charge(), 0..4)),
         any::<bool>(),
     )
         .prop_map(|(age, hits, reachable)| match (hits, reachable) {
-            (Some(hits), _) => found(age, hits),
-            (None, true) => nothing(age),
-            (None, false) => asked(
+            (Some(hits), _) => lookup_with_charges(age, hits),
+            (None, true) => empty_lookup(age),
+            (None, false) => lookup_with_outcome(
                 age,
                 LookupOutcome::Unreachable {
                     why: "down".to_owned(),
@@ -68,8 +73,9 @@ pub fn any_evidence() -> impl Strategy<Value = Vec<Evidence>> {
     prop::collection::vec(one, 0..4)
 }
 
-/// The sample record with any lease, sibling, age and stored charge.
-pub fn any_detail() -> impl Strategy<Value = RecordDetail> {
+/// Generates the sample idempotency record with an arbitrary lease, age and stored charge, and arbitrary other payments
+/// of its order.
+pub fn any_record_detail() -> impl Strategy<Value = RecordDetail> {
     let lease = prop::sample::select(vec![
         (-1_200_i64, "pod-a"),
         (30, "pod-a"),
@@ -85,22 +91,22 @@ pub fn any_detail() -> impl Strategy<Value = RecordDetail> {
         any::<bool>(),
     )
         .prop_map(|((offset, holder), siblings, first_use, stored, done)| {
-            let mut detail = stuck();
+            let mut detail = stuck_record_detail();
             detail.record.lease.until =
-                chrono::TimeDelta::try_seconds(offset).map(|offset| now() + offset);
+                chrono::TimeDelta::try_seconds(offset).map(|offset| sample_now() + offset);
             detail.record.lease.holder = Some(Holder::new(holder));
-            detail.record.first_key_use = Some(ago(first_use));
+            detail.record.first_key_use = Some(seconds_before_sample_now(first_use));
             detail.record.provider_ref =
                 stored.map(|number| ProviderRef::new(format!("ch_{number}")));
             detail.siblings = siblings
                 .into_iter()
-                .map(|(number, succeeded)| Sibling {
+                .map(|(number, succeeded)| SiblingPayment {
                     status: if succeeded {
                         PaymentStatus::Succeeded
                     } else {
                         PaymentStatus::Failed
                     },
-                    ..paid("pay_2", &format!("ch_{number}"))
+                    ..paid_sibling_payment("pay_2", &format!("ch_{number}"))
                 })
                 .collect();
             if done {

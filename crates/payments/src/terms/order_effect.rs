@@ -2,13 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ColumnWrite, OperationTerms, OrderStanding, Orders, PaymentWrite, Writes};
+use super::{
+    ColumnWriteOnResume, OrderPaymentModel, OrderStatusCategory, PaymentMappingDetails,
+    PaymentRowWriteOnResume, RowWritesOnResume,
+};
 use crate::ids::Version;
 
 /// Each effect with a version writes the order, and only at that version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OrderEffect {
+pub enum ResumeEffectOnOrder {
     MarkedPaid {
         version: Version,
     },
@@ -25,21 +28,24 @@ pub enum OrderEffect {
     LeftAlone,
 }
 
-impl OrderEffect {
-    /// The effect of marking a payment as paid.
-    pub fn of_paid(terms: &OperationTerms, writes: Writes) -> Option<Self> {
+impl ResumeEffectOnOrder {
+    /// Returns the effect on the order of marking its payment as paid.
+    pub fn for_marking_paid(
+        terms: &PaymentMappingDetails,
+        writes: RowWritesOnResume,
+    ) -> Option<Self> {
         let order = terms.rows.order.as_ref()?;
         // The service has finished the payment, and with it an order that needs no more.
-        let is_complete = writes.payment == PaymentWrite::Kept
+        let is_complete = writes.payment == PaymentRowWriteOnResume::Kept
             && (order.standing.is_paid()
-                || (terms.orders == Orders::PaidSeveralTimes
-                    && order.standing != OrderStanding::Unpaid));
+                || (terms.orders == OrderPaymentModel::PaidSeveralTimes
+                    && order.standing != OrderStatusCategory::Unpaid));
         let version = order
             .version
             .clone()
-            .filter(|_| writes.order == ColumnWrite::Written && !is_complete);
+            .filter(|_| writes.order == ColumnWriteOnResume::Written && !is_complete);
         match version {
-            Some(version) if order.standing == OrderStanding::Unpaid => {
+            Some(version) if order.standing == OrderStatusCategory::Unpaid => {
                 Some(Self::MarkedPaid { version })
             }
             Some(version) => Some(Self::KeepsStatus { version }),
@@ -47,20 +53,25 @@ impl OrderEffect {
         }
     }
 
-    /// The effect of marking a payment as failed, reversed or not charged.
-    pub fn of_failed(terms: &OperationTerms, writes: Writes) -> Option<Self> {
+    /// Returns the effect on the order of marking its payment as failed, reversed or not charged.
+    pub fn for_marking_failed(
+        terms: &PaymentMappingDetails,
+        writes: RowWritesOnResume,
+    ) -> Option<Self> {
         let order = terms
             .rows
             .order
             .as_ref()
-            .filter(|_| writes.order == ColumnWrite::Written)?;
-        let is_unclaimed = order.standing == OrderStanding::Unpaid && !order.has_other_payment;
+            .filter(|_| writes.order == ColumnWriteOnResume::Written)?;
+        let is_unclaimed =
+            order.standing == OrderStatusCategory::Unpaid && !order.has_other_payment;
         let version = order.version.clone().filter(|_| is_unclaimed);
         Some(version.map_or(Self::LeftAlone, |version| Self::MarkedFailed { version }))
     }
 
-    /// The version of the order that is written.
-    pub fn version(&self) -> Option<&Version> {
+    /// Returns the version that the order's row must have when the resume writes it, or `None` if the order is not
+    /// written.
+    pub fn order_version_to_write(&self) -> Option<&Version> {
         match self {
             Self::MarkedPaid { version }
             | Self::KeepsStatus { version }

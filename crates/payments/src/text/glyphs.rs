@@ -6,9 +6,9 @@
 /// The characters that the terminal can display.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Charset {
-    /// Everything of width one or two.
+    /// The terminal can display every character that is one or two columns wide.
     Unicode,
-    /// `--ascii`, or a locale that is not UTF-8.
+    /// The terminal is limited to ASCII, because of `--ascii` or a locale that is not UTF-8.
     Ascii,
 }
 
@@ -20,17 +20,17 @@ pub struct Glyphs {
     pub line: (&'static str, &'static str),
     /// Corners: top left, top right, bottom left, bottom right.
     pub corners: (&'static str, &'static str, &'static str, &'static str),
-    /// Bar heights from nothing to full.
+    /// The characters of a bar chart, for heights from empty to full.
     pub levels: &'static [&'static str],
     /// The marker for truncated text.
     pub cut: &'static str,
-    /// Marks of a timeline: happened, failed, not reached.
+    /// The markers for the events of a timeline: happened, failed and not reached.
     pub steps: (&'static str, &'static str, &'static str),
-    /// Sort order: down, up.
+    /// The markers for descending and ascending sort order.
     pub order: (&'static str, &'static str),
 }
 
-static UNICODE: Glyphs = Glyphs {
+static UNICODE_GLYPHS: Glyphs = Glyphs {
     charset: Charset::Unicode,
     line: ("─", "│"),
     corners: ("┌", "┐", "└", "┘"),
@@ -40,7 +40,7 @@ static UNICODE: Glyphs = Glyphs {
     order: ("↓", "↑"),
 };
 
-static ASCII: Glyphs = Glyphs {
+static ASCII_GLYPHS: Glyphs = Glyphs {
     charset: Charset::Ascii,
     line: ("-", "|"),
     corners: ("+", "+", "+", "+"),
@@ -53,14 +53,14 @@ static ASCII: Glyphs = Glyphs {
 impl Glyphs {
     pub fn for_charset(charset: Charset) -> &'static Self {
         match charset {
-            Charset::Unicode => &UNICODE,
-            Charset::Ascii => &ASCII,
+            Charset::Unicode => &UNICODE_GLYPHS,
+            Charset::Ascii => &ASCII_GLYPHS,
         }
     }
 }
 
 /// Returns the ASCII replacement for a drawing character. Both have the same width.
-pub fn ascii_of(mark: char) -> Option<char> {
+pub fn ascii_replacement(mark: char) -> Option<char> {
     Some(match mark {
         '·' | '–' | '─' | '╌' | '▅' => '-',
         '…' => '~',

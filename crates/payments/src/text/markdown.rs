@@ -1,11 +1,11 @@
 //! Escapes untrusted text for Markdown, so that it cannot end a table cell or become a link or an
 //! image.
 
-use crate::text::safe_value;
+use crate::text::safe_truncated_text;
 
 /// Makes hidden characters visible and escapes all Markdown syntax.
-pub fn plain(raw: &str) -> String {
-    let safe = safe_value(raw);
+pub fn escape_markdown(raw: &str) -> String {
+    let safe = safe_truncated_text(raw);
     let mut text = String::with_capacity(safe.len());
     let mut rest = safe.chars().peekable();
     while let Some(c) = rest.next() {

@@ -7,18 +7,18 @@ use std::fmt::Write as _;
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::markdown::plain;
-use super::safe_value;
+use super::markdown::escape_markdown;
+use super::safe_truncated_text;
 
 /// The width of the label column in plain text.
-const NAMES: usize = 13;
+const LABEL_COLUMN_WIDTH: usize = 13;
 
-/// The content of a page, from top to bottom.
+/// The content of a document that is exported as plain text or Markdown, from top to bottom.
 #[derive(Debug, Clone, Default)]
-pub struct Page(Vec<Part>);
+pub struct ExportDocument(Vec<ExportDocumentElement>);
 
 #[derive(Debug, Clone)]
-enum Part {
+enum ExportDocumentElement {
     Title(String),
     Section(String),
     Fact(String, String),
@@ -29,85 +29,108 @@ enum Part {
     Drawing(Vec<String>),
 }
 
-/// The kind of a line on a page.
+/// The kind of a line in an exported document: title, section heading or body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum ExportLineKind {
     Title,
     Section,
     Body,
 }
 
-impl Page {
+impl ExportDocument {
     pub fn new(title: impl Into<String>) -> Self {
-        Self(vec![Part::Title(title.into())])
+        Self(vec![ExportDocumentElement::Title(title.into())])
     }
 
-    pub fn section(&mut self, title: impl Into<String>) {
-        self.0.push(Part::Section(title.into()));
+    pub fn add_section(&mut self, title: impl Into<String>) {
+        self.0.push(ExportDocumentElement::Section(title.into()));
     }
 
     /// Adds a heading with a list, or nothing when the list is empty.
-    pub fn list(&mut self, title: &str, items: &[String]) {
+    pub fn add_list(&mut self, title: &str, items: &[String]) {
         if !items.is_empty() {
-            self.section(title);
-            self.0.extend(items.iter().cloned().map(Part::Item));
+            self.add_section(title);
+            self.0
+                .extend(items.iter().cloned().map(ExportDocumentElement::Item));
         }
     }
 
-    pub fn fact(&mut self, name: &str, value: impl Into<String>) {
-        self.0.push(Part::Fact(name.to_owned(), value.into()));
+    pub fn add_labelled_value(&mut self, name: &str, value: impl Into<String>) {
+        self.0
+            .push(ExportDocumentElement::Fact(name.to_owned(), value.into()));
     }
 
-    pub fn text(&mut self, text: impl Into<String>) {
-        self.0.push(Part::Text(text.into()));
+    pub fn add_paragraph(&mut self, text: impl Into<String>) {
+        self.0.push(ExportDocumentElement::Text(text.into()));
     }
 
     /// Adds a quotation, such as a reply to a customer.
-    pub fn quote(&mut self, text: impl Into<String>) {
-        self.0.push(Part::Quote(text.into()));
+    pub fn add_quotation(&mut self, text: impl Into<String>) {
+        self.0.push(ExportDocumentElement::Quote(text.into()));
     }
 
-    /// Adds rows under these headings.
-    pub fn table(&mut self, heads: &[&'static str], rows: Vec<Vec<String>>) {
-        self.0.push(Part::Table(heads.to_vec(), rows));
+    /// Adds a table with the given column headings and rows.
+    pub fn add_table(&mut self, heads: &[&'static str], rows: Vec<Vec<String>>) {
+        self.0
+            .push(ExportDocumentElement::Table(heads.to_vec(), rows));
     }
 
-    /// Adds rows whose columns have to stay in place. Plain text leaves them out: it may be read in any width.
-    pub fn drawing(&mut self, rows: Vec<String>) {
-        self.0.push(Part::Drawing(rows));
+    /// Adds preformatted rows whose columns must stay aligned. The plain text output leaves them out, because it may be
+    /// read at any width.
+    pub fn add_preformatted_rows(&mut self, rows: Vec<String>) {
+        self.0.push(ExportDocumentElement::Drawing(rows));
     }
 
-    /// Writes it without colours.
-    pub fn plain(&self) -> String {
-        self.lines()
+    /// Renders the page as plain text, without colours.
+    pub fn to_plain_text(&self) -> String {
+        self.terminal_lines()
             .into_iter()
             .map(|(_, line)| line + "\n")
             .collect()
     }
 
-    /// Returns its lines for a terminal, and what each of them is.
-    pub fn lines(&self) -> Vec<(Kind, String)> {
+    /// Returns the page's lines for a terminal, each with its kind.
+    pub fn terminal_lines(&self) -> Vec<(ExportLineKind, String)> {
         let mut lines = Vec::new();
         for part in &self.0 {
             match part {
-                Part::Title(text) => lines.push((Kind::Title, safe_value(text).into_owned())),
-                Part::Text(text) => lines.push((Kind::Body, safe_value(text).into_owned())),
-                Part::Section(text) => {
-                    lines.push((Kind::Body, String::new()));
-                    lines.push((Kind::Section, safe_value(text).into_owned()));
+                ExportDocumentElement::Title(text) => {
+                    lines.push((
+                        ExportLineKind::Title,
+                        safe_truncated_text(text).into_owned(),
+                    ));
                 }
-                Part::Fact(name, value) => {
-                    lines.push((Kind::Body, format!("  {name:<NAMES$}{}", safe_value(value))));
+                ExportDocumentElement::Text(text) => {
+                    lines.push((ExportLineKind::Body, safe_truncated_text(text).into_owned()));
                 }
-                Part::Drawing(_) => {}
-                Part::Item(text) | Part::Quote(text) => {
-                    lines.push((Kind::Body, format!("  {}", safe_value(text))));
+                ExportDocumentElement::Section(text) => {
+                    lines.push((ExportLineKind::Body, String::new()));
+                    lines.push((
+                        ExportLineKind::Section,
+                        safe_truncated_text(text).into_owned(),
+                    ));
                 }
-                Part::Table(heads, rows) => {
+                ExportDocumentElement::Fact(name, value) => {
+                    lines.push((
+                        ExportLineKind::Body,
+                        format!(
+                            "  {name:<LABEL_COLUMN_WIDTH$}{}",
+                            safe_truncated_text(value)
+                        ),
+                    ));
+                }
+                ExportDocumentElement::Drawing(_) => {}
+                ExportDocumentElement::Item(text) | ExportDocumentElement::Quote(text) => {
+                    lines.push((
+                        ExportLineKind::Body,
+                        format!("  {}", safe_truncated_text(text)),
+                    ));
+                }
+                ExportDocumentElement::Table(heads, rows) => {
                     lines.extend(
-                        columns(heads.len(), rows)
+                        align_table_rows(heads.len(), rows)
                             .into_iter()
-                            .map(|line| (Kind::Body, line)),
+                            .map(|line| (ExportLineKind::Body, line)),
                     );
                 }
             }
@@ -115,31 +138,42 @@ impl Page {
         lines
     }
 
-    /// Writes it as Markdown, to be pasted into a ticket.
-    pub fn markdown(&self) -> String {
+    /// Renders the page as Markdown, to be pasted into a ticket.
+    pub fn to_markdown(&self) -> String {
         let mut out = String::new();
         let mut in_list = false;
         for part in &self.0 {
-            let lists = matches!(part, Part::Fact(..) | Part::Item(_));
-            if lists != in_list || matches!(part, Part::Section(_)) {
+            let lists = matches!(
+                part,
+                ExportDocumentElement::Fact(..) | ExportDocumentElement::Item(_)
+            );
+            if lists != in_list || matches!(part, ExportDocumentElement::Section(_)) {
                 out.push('\n');
             }
-            in_list = lists || matches!(part, Part::Section(_));
+            in_list = lists || matches!(part, ExportDocumentElement::Section(_));
             let _ = match part {
-                Part::Title(text) => writeln!(out, "# {}", plain(text)),
-                Part::Section(text) => writeln!(out, "## {}\n", plain(text)),
-                Part::Fact(name, value) => writeln!(out, "- {name}: {}", plain(value)),
-                Part::Item(text) => writeln!(out, "- {}", plain(text)),
+                ExportDocumentElement::Title(text) => writeln!(out, "# {}", escape_markdown(text)),
+                ExportDocumentElement::Section(text) => {
+                    writeln!(out, "## {}\n", escape_markdown(text))
+                }
+                ExportDocumentElement::Fact(name, value) => {
+                    writeln!(out, "- {name}: {}", escape_markdown(value))
+                }
+                ExportDocumentElement::Item(text) => writeln!(out, "- {}", escape_markdown(text)),
                 // Indented, not fenced: nothing inside can end the block, or open a tag where indents get lost.
-                Part::Drawing(rows) => rows
+                ExportDocumentElement::Drawing(rows) => rows
                     .iter()
                     .try_for_each(|row| {
-                        writeln!(out, "    {}", safe_value(row.trim_end()).replace('<', "‹"))
+                        writeln!(
+                            out,
+                            "    {}",
+                            safe_truncated_text(row.trim_end()).replace('<', "‹")
+                        )
                     })
                     .and_then(|()| writeln!(out)),
-                Part::Quote(text) => writeln!(out, "> {}", plain(text)),
-                Part::Text(text) => writeln!(out, "{}", plain(text)),
-                Part::Table(heads, rows) => {
+                ExportDocumentElement::Quote(text) => writeln!(out, "> {}", escape_markdown(text)),
+                ExportDocumentElement::Text(text) => writeln!(out, "{}", escape_markdown(text)),
+                ExportDocumentElement::Table(heads, rows) => {
                     let _ = writeln!(
                         out,
                         "| {} |\n|{}",
@@ -147,7 +181,8 @@ impl Page {
                         "---|".repeat(heads.len())
                     );
                     rows.iter().try_for_each(|row| {
-                        let cells: Vec<String> = row.iter().map(|cell| plain(cell)).collect();
+                        let cells: Vec<String> =
+                            row.iter().map(|cell| escape_markdown(cell)).collect();
                         writeln!(out, "| {} |", cells.join(" | "))
                     })
                 }
@@ -157,13 +192,13 @@ impl Page {
     }
 }
 
-/// Rows in columns as wide as their widest cell.
-fn columns(count: usize, rows: &[Vec<String>]) -> Vec<String> {
+/// Formats rows as lines in which each column is as wide as its widest cell.
+fn align_table_rows(count: usize, rows: &[Vec<String>]) -> Vec<String> {
     let safe: Vec<Vec<String>> = rows
         .iter()
         .map(|row| {
             row.iter()
-                .map(|cell| safe_value(cell).into_owned())
+                .map(|cell| safe_truncated_text(cell).into_owned())
                 .collect()
         })
         .collect();

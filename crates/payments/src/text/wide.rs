@@ -6,13 +6,13 @@ use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::glyphs::{Charset, Glyphs};
-use crate::text::{LONGEST_VALUE, safe_text_in};
+use crate::text::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset};
 
 /// The end of a value that is kept when it is truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Keep {
+pub enum EndKeptOnTruncation {
     Start,
-    /// The end, which is where keys and provider ids differ.
+    /// Keeps the end of the value, which is where keys and provider ids differ.
     End,
 }
 
@@ -24,23 +24,31 @@ pub enum Align {
 }
 
 /// Returns the width of the escaped text in terminal columns.
-pub fn columns(text: &str, charset: Charset) -> usize {
-    safe_text_in(text, charset).width()
+pub fn escaped_text_width(text: &str, charset: Charset) -> usize {
+    safe_text_for_charset(text, charset).width()
 }
 
 /// Truncates to at most `width` columns, with a marker where text was removed.
-pub fn cut(text: &str, width: usize, keep: Keep, charset: Charset) -> String {
-    let safe = safe_text_in(near(text, keep), charset);
+pub fn truncate_to_width(
+    text: &str,
+    width: usize,
+    keep: EndKeptOnTruncation,
+    charset: Charset,
+) -> String {
+    let safe = safe_text_for_charset(shorten_very_long_text(text, keep), charset);
     if safe.width() <= width {
         return safe.into_owned();
     }
     let mark = Glyphs::for_charset(charset).cut;
     let room = width.saturating_sub(1);
     match (width, keep) {
-        (0, Keep::Start | Keep::End) => String::new(),
-        (_, Keep::Start) => format!("{}{mark}", take(safe.graphemes(true), room).concat()),
-        (_, Keep::End) => {
-            let mut kept = take(safe.graphemes(true).rev(), room);
+        (0, EndKeptOnTruncation::Start | EndKeptOnTruncation::End) => String::new(),
+        (_, EndKeptOnTruncation::Start) => format!(
+            "{}{mark}",
+            take_graphemes_within_width(safe.graphemes(true), room).concat()
+        ),
+        (_, EndKeptOnTruncation::End) => {
+            let mut kept = take_graphemes_within_width(safe.graphemes(true).rev(), room);
             kept.reverse();
             format!("{mark}{}", kept.concat())
         }
@@ -49,23 +57,26 @@ pub fn cut(text: &str, width: usize, keep: Keep, charset: Charset) -> String {
 
 /// Shortens a very long text to the end that is kept, so that the rest is not scanned on every
 /// frame.
-fn near(text: &str, keep: Keep) -> &str {
-    if text.len() <= 4 * LONGEST_VALUE {
+fn shorten_very_long_text(text: &str, keep: EndKeptOnTruncation) -> &str {
+    if text.len() <= 4 * MAX_DISPLAYED_VALUE_CHARS {
         return text;
     }
     match keep {
-        Keep::Start => text
+        EndKeptOnTruncation::Start => text
             .char_indices()
-            .nth(LONGEST_VALUE)
+            .nth(MAX_DISPLAYED_VALUE_CHARS)
             .map_or(text, |(at, _)| text.split_at(at).0),
-        Keep::End => text
+        EndKeptOnTruncation::End => text
             .char_indices()
-            .nth_back(LONGEST_VALUE)
+            .nth_back(MAX_DISPLAYED_VALUE_CHARS)
             .map_or(text, |(at, _)| text.split_at(at).1),
     }
 }
 
-fn take<'a>(graphemes: impl Iterator<Item = &'a str>, room: usize) -> Vec<&'a str> {
+fn take_graphemes_within_width<'a>(
+    graphemes: impl Iterator<Item = &'a str>,
+    room: usize,
+) -> Vec<&'a str> {
     let mut used = 0;
     graphemes
         .take_while(|g| {
@@ -75,9 +86,15 @@ fn take<'a>(graphemes: impl Iterator<Item = &'a str>, room: usize) -> Vec<&'a st
         .collect()
 }
 
-/// Cuts and pads to exactly `width` columns.
-pub fn fit(text: &str, width: usize, align: Align, keep: Keep, charset: Charset) -> String {
-    let text = cut(text, width, keep, charset);
+/// Truncates or pads the text to exactly `width` terminal columns.
+pub fn fit_to_width(
+    text: &str,
+    width: usize,
+    align: Align,
+    keep: EndKeptOnTruncation,
+    charset: Charset,
+) -> String {
+    let text = truncate_to_width(text, width, keep, charset);
     let gap = " ".repeat(width.saturating_sub(text.width()));
     match align {
         Align::Left => format!("{text}{gap}"),
@@ -85,18 +102,18 @@ pub fn fit(text: &str, width: usize, align: Align, keep: Keep, charset: Charset)
     }
 }
 
-/// A grapheme whole, or its characters one by one when it is wider than a line.
-fn parts(grapheme: &str, width: usize) -> Vec<&str> {
+/// Returns the grapheme whole, or split into its characters if it is wider than a line.
+fn split_overwide_grapheme(grapheme: &str, width: usize) -> Vec<&str> {
     if grapheme.width() <= width {
         return vec![grapheme];
     }
     grapheme.split_inclusive(|_| true).collect()
 }
 
-/// Breaks at spaces into lines of at most `width` columns; a longer word is broken inside.
-pub fn wrap(text: &str, width: usize, charset: Charset) -> Vec<String> {
+/// Wraps text at spaces into lines of at most `width` columns. A longer word is split.
+pub fn wrap_to_width(text: &str, width: usize, charset: Charset) -> Vec<String> {
     let width = width.max(1);
-    let safe = safe_text_in(text, charset);
+    let safe = safe_text_for_charset(text, charset);
     let mut lines = Vec::new();
     let mut line = String::new();
     for word in safe.split(' ') {
@@ -114,7 +131,7 @@ pub fn wrap(text: &str, width: usize, charset: Charset) -> Vec<String> {
         // A letter and its combining marks stay together, unless they are wider than a line.
         for part in word
             .graphemes(true)
-            .flat_map(|grapheme| parts(grapheme, width))
+            .flat_map(|grapheme| split_overwide_grapheme(grapheme, width))
         {
             if line.width() + part.width() > width && !line.is_empty() {
                 lines.push(std::mem::take(&mut line));

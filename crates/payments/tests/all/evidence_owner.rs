@@ -1,11 +1,11 @@
 //! Whose charge it is. One id that agrees is not enough: a charge that also names somebody else's payment is not ours.
 
 use payments::evidence::*;
-use payments::evidence::{Class, Observed, ObservedMoney};
+use payments::evidence::{ChargeAmounts, Class, Observed};
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, Scope};
 use payments::payment::PaymentStatus;
-use payments::record::{RecordDetail, Sibling};
-use payments::samples::stuck;
+use payments::record::{RecordDetail, SiblingPayment};
+use payments::samples::stuck_record_detail;
 
 /// A charge with these ids: reference, order, provider key, ref.
 fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> Observed {
@@ -18,7 +18,7 @@ fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> Observ
         provider_key: reported(key).map(ProviderKey::new),
         class: Class::Succeeded,
         raw: "succeeded".to_owned(),
-        money: ObservedMoney {
+        money: ChargeAmounts {
             amount: 1,
             captured: None,
             refunded: None,
@@ -32,12 +32,12 @@ fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> Observ
 
 /// Payment pay_1 for order A-1, key k-1, stored ref ch_1; its order has another payment, and its key another row.
 fn ours() -> RecordDetail {
-    let mut detail = stuck();
+    let mut detail = stuck_record_detail();
     detail.record.payment = Some(PaymentId::new("pay_1"));
     detail.record.order = Some(OrderId::new("A-1"));
     detail.record.provider_ref = Some(ProviderRef::new("ch_1"));
     detail.provider_key = Some(ProviderKey::new("k-1"));
-    let sibling = |payment: &str, provider_ref: &str, key: &Key| Sibling {
+    let sibling = |payment: &str, provider_ref: &str, key: &Key| SiblingPayment {
         payment: PaymentId::new(payment),
         status: PaymentStatus::Failed,
         money: None,
@@ -111,7 +111,7 @@ fn every_id_on_a_charge_has_a_say() {
         (["", " ", "-", "ch_9"], "unnamed"),
     ];
     for ([reference, order, key, provider_ref], expected) in table {
-        let owner = charge(reference, order, key, provider_ref).owner(&ours());
+        let owner = charge(reference, order, key, provider_ref).owning_payment_or_order(&ours());
         assert_eq!(
             word(&owner),
             expected,
@@ -125,20 +125,20 @@ fn an_alias_is_the_charge() {
     let mut detail = ours();
     detail.record.provider_ref = Some(ProviderRef::new("ch_9_alias"));
     assert_eq!(
-        charge("-", "-", "-", "ch_9").owner(&detail),
+        charge("-", "-", "-", "ch_9").owning_payment_or_order(&detail),
         ChargeOwner::ThisPayment
     );
     assert!(matches!(
-        charge("-", "B-9", "-", "ch_9").owner(&detail),
+        charge("-", "B-9", "-", "ch_9").owning_payment_or_order(&detail),
         ChargeOwner::Contested { .. }
     ));
     detail.ref_owner = Some(PaymentId::new("pay_50"));
     assert_eq!(
-        word(&charge("-", "-", "-", "ch_9").owner(&detail)),
+        word(&charge("-", "-", "-", "ch_9").owning_payment_or_order(&detail)),
         "stored provider id ch_9_alias against payment pay_50"
     );
     assert_eq!(
-        word(&charge("-", "-", "k-1", "ch_8").owner(&detail)),
+        word(&charge("-", "-", "k-1", "ch_8").owning_payment_or_order(&detail)),
         "own",
         "another charge than the stored one"
     );
@@ -150,39 +150,43 @@ fn what_we_do_not_know_of_ourselves_makes_nothing_foreign() {
     detail.record.order = None;
     detail.siblings.clear();
     assert_eq!(
-        charge("-", "B-9", "-", "ch_9").owner(&detail),
+        charge("-", "B-9", "-", "ch_9").owning_payment_or_order(&detail),
         ChargeOwner::Unnamed
     );
     detail.record.payment = None;
     assert_eq!(
-        charge("pay_77", "B-9", "-", "ch_9").owner(&detail),
+        charge("pay_77", "B-9", "-", "ch_9").owning_payment_or_order(&detail),
         ChargeOwner::Unnamed
     );
     assert_eq!(
-        charge("pay_77", "B-9", "k-1", "ch_9").owner(&detail),
+        charge("pay_77", "B-9", "k-1", "ch_9").owning_payment_or_order(&detail),
         ChargeOwner::ThisPayment
     );
 }
 
 #[test]
 fn a_record_that_was_never_sent_is_not_escalated_for_the_charge_of_another_record() {
-    use payments::evidence::{FoundBy, LookupOutcome};
+    use payments::evidence::{ChargeMatchBasis, LookupOutcome};
     use payments::ids::{ProviderKey, RecordId};
     use payments::samples;
 
     let listed = |key: &str| {
-        let mut charge = samples::hit("ch_9", payments::evidence::Class::Succeeded);
+        let mut charge =
+            samples::charge_of_sample_payment("ch_9", payments::evidence::Class::Succeeded);
         (charge.order, charge.reference) = (None, None);
         charge.provider_key = Some(ProviderKey::new(key));
-        charge.details.found_by = FoundBy::AmountAndTime;
-        samples::found(1, vec![charge])
+        charge.details.found_by = ChargeMatchBasis::AmountAndTime;
+        samples::lookup_with_charges(1, vec![charge])
     };
-    let mut detail = samples::stuck();
-    detail.terms.key_owners.push(payments::terms::KeyOwner {
-        provider_key: ProviderKey::new("theirs"),
-        id: RecordId::new("shop-eu", "other"),
-        order: None,
-    });
+    let mut detail = samples::stuck_record_detail();
+    detail
+        .terms
+        .key_owners
+        .push(payments::terms::ProviderKeyOwner {
+            provider_key: ProviderKey::new("theirs"),
+            id: RecordId::new("shop-eu", "other"),
+            order: None,
+        });
     for (key, is_dropped) in [("theirs", true), ("nobody's", false)] {
         let mut evidence = listed(key);
         evidence.drop_charges_of_other_records(&detail);

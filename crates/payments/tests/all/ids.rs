@@ -4,9 +4,12 @@ use payments::ids::*;
 
 #[test]
 fn the_tail_is_the_last_six_letters_or_digits() {
-    assert_eq!(Key::new("7Q4K-91ab").tail().as_deref(), Some("4K91ab"));
-    assert_eq!(Key::new("a-1").tail().as_deref(), Some("a1"));
-    assert_eq!(Key::new("—*—").tail(), None);
+    assert_eq!(
+        Key::new("7Q4K-91ab").confirmation_suffix().as_deref(),
+        Some("4K91ab")
+    );
+    assert_eq!(Key::new("a-1").confirmation_suffix().as_deref(), Some("a1"));
+    assert_eq!(Key::new("—*—").confirmation_suffix(), None);
 }
 
 #[test]

@@ -1,14 +1,18 @@
-use payments::links::{LinkColumn, LinkFields, learn_link, name_fits};
+use payments::links::{
+    ChargeLinkColumn, ChargeMetadataFields, detect_field_holding_our_id, is_plausible_id_field,
+};
 
 /// Learns from samples of the form `(metadata.order, metadata.event, the column)`.
 fn learned(samples: &[(&str, &str, &str)]) -> Option<String> {
     let fields = |(order, event, _): &(&str, &str, &str)| {
         let entries = [("metadata.order", order), ("metadata.event", event)];
-        LinkFields::from(entries.map(|(name, value)| (name.to_owned(), (*value).to_owned())))
+        ChargeMetadataFields::from(
+            entries.map(|(name, value)| (name.to_owned(), (*value).to_owned())),
+        )
     };
-    let fields: Vec<LinkFields> = samples.iter().map(fields).collect();
+    let fields: Vec<ChargeMetadataFields> = samples.iter().map(fields).collect();
     let columns = samples.iter().map(|(_, _, column)| *column);
-    learn_link(&fields.iter().zip(columns).collect::<Vec<_>>())
+    detect_field_holding_our_id(&fields.iter().zip(columns).collect::<Vec<_>>())
 }
 
 #[test]
@@ -34,8 +38,24 @@ fn small_numbers_need_three_different_values() {
 #[test]
 fn row_numbers_that_run_in_step_need_a_fitting_name() {
     let numbers = ["1", "2", "3"];
-    assert!(!name_fits(LinkColumn::Payment, "metadata.order", &numbers));
-    assert!(!name_fits(LinkColumn::Order, "metadata.user_id", &numbers));
-    assert!(name_fits(LinkColumn::Order, "metadata.orderId", &numbers));
-    assert!(name_fits(LinkColumn::Order, "metadata.x", &["K7QF2"]));
+    assert!(!is_plausible_id_field(
+        ChargeLinkColumn::Payment,
+        "metadata.order",
+        &numbers
+    ));
+    assert!(!is_plausible_id_field(
+        ChargeLinkColumn::Order,
+        "metadata.user_id",
+        &numbers
+    ));
+    assert!(is_plausible_id_field(
+        ChargeLinkColumn::Order,
+        "metadata.orderId",
+        &numbers
+    ));
+    assert!(is_plausible_id_field(
+        ChargeLinkColumn::Order,
+        "metadata.x",
+        &["K7QF2"]
+    ));
 }

@@ -1,9 +1,9 @@
 //! What is masked in a recording, and what stays.
 
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 
 fn hidden(text: &str) -> String {
-    Masks::default().hide(text).into_owned()
+    SensitiveDataMasker::default().mask_text(text).into_owned()
 }
 
 #[test]
@@ -53,14 +53,14 @@ fn ids_amounts_times_and_hashes_stay() {
 
 #[test]
 fn the_same_text_gets_the_same_mask_and_another_text_another() {
-    let mut masks = Masks::default();
+    let mut masks = SensitiveDataMasker::default();
     assert_eq!(
-        masks.hide("a@b.org c@d.org a@b.org"),
+        masks.mask_text("a@b.org c@d.org a@b.org"),
         "<e-mail 1> <e-mail 2> <e-mail 1>"
     );
-    assert_eq!(masks.hide("c@d.org"), "<e-mail 2>");
+    assert_eq!(masks.mask_text("c@d.org"), "<e-mail 2>");
     assert_eq!(
-        masks.hide("<e-mail 2>"),
+        masks.mask_text("<e-mail 2>"),
         "<e-mail 2>",
         "a mask stays as it is"
     );
@@ -68,15 +68,18 @@ fn the_same_text_gets_the_same_mask_and_another_text_another() {
 
 #[test]
 fn an_id_keeps_its_digits_and_a_number_that_was_given_is_not_given_again() {
-    let mut masks = Masks::default();
-    masks.keep("asked by <customer 7>, <e-mail 2>, <b 90>, <customer x>");
+    let mut masks = SensitiveDataMasker::default();
+    masks.reserve_existing_mask_numbers("asked by <customer 7>, <e-mail 2>, <b 90>, <customer x>");
     assert_eq!(
-        masks.hide_in_id("user:a@b.org/4111111111111111"),
+        masks.mask_personal_data_in_id("user:a@b.org/4111111111111111"),
         "user:<e-mail 8>/4111111111111111"
     );
-    assert_eq!(masks.customer("90210"), "<customer 9>");
+    assert_eq!(masks.mask_customer_id("90210"), "<customer 9>");
     assert_eq!(
-        (masks.customer("90210"), masks.customer("<customer 7>")),
+        (
+            masks.mask_customer_id("90210"),
+            masks.mask_customer_id("<customer 7>")
+        ),
         ("<customer 9>".into(), "<customer 7>".into())
     );
 }

@@ -10,7 +10,7 @@ fn exponents_follow_the_currency() {
     assert_eq!(Money::new(5, "eur").to_string(), "EUR 0.05");
     assert_eq!(Money::new(-5, "EUR").to_string(), "EUR -0.05");
     assert_eq!(
-        Money::new(i64::MIN, "EUR").amount(),
+        Money::new(i64::MIN, "EUR").format_amount(),
         "-92233720368547758.08"
     );
 }

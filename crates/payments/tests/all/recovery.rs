@@ -1,12 +1,16 @@
 use payments::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome, Mode, Observed};
 use payments::ids::{Holder, PaymentId, ProviderRef};
 use payments::payment::PaymentStatus;
-use payments::policy::{Policy, ProviderTerms};
-use payments::record::{Lease, MOST_SIBLINGS, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
+use payments::policy::{Policy, ProviderGuarantees};
+use payments::record::{
+    Lease, MAX_SIBLING_PAYMENTS, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment,
+};
 use payments::recovery::*;
-use payments::samples::any::{any_detail, any_evidence};
+use payments::samples::any::{any_lookup_history, any_record_detail};
 use payments::samples::{
-    ago, asked, foreign, found, hit, nothing, now, order_only, paid, stuck, terms,
+    charge_matching_order_only, charge_of_another_order, charge_of_sample_payment, empty_lookup,
+    lookup_with_charges, lookup_with_outcome, paid_sibling_payment, sample_now,
+    sample_provider_guarantees, seconds_before_sample_now, stuck_record_detail,
 };
 use payments::time::{self, Seconds};
 use proptest::prelude::*;
@@ -22,8 +26,8 @@ fn decide(detail: &RecordDetail, evidence: &[Evidence]) -> Decision {
         &[],
         &me(),
         &Policy::default(),
-        &terms(),
-        now(),
+        &sample_provider_guarantees(),
+        sample_now(),
     )
 }
 
@@ -47,14 +51,14 @@ fn refused(detail: &RecordDetail, evidence: &[Evidence]) -> String {
 }
 
 fn hits(hits: Vec<Observed>) -> [Evidence; 1] {
-    [found(5, hits)]
+    [lookup_with_charges(5, hits)]
 }
 
 #[test]
 fn row_1_a_live_lease_of_another_is_left_alone() {
-    let mut detail = stuck();
-    detail.record.lease.until = Some(Seconds(10).after(now()));
-    let took = hits(vec![hit("ch_1", Class::Succeeded)]);
+    let mut detail = stuck_record_detail();
+    detail.record.lease.until = Some(Seconds(10).after(sample_now()));
+    let took = hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
     assert_eq!(row(&detail, &took), 1);
     detail.record.lease.holder = Some(me());
     assert_eq!(row(&detail, &took), 10, "one's own hold goes on");
@@ -63,7 +67,7 @@ fn row_1_a_live_lease_of_another_is_left_alone() {
 #[test]
 fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
     let done = |status: PaymentStatus, stored: Option<&str>| {
-        let mut detail = stuck();
+        let mut detail = stuck_record_detail();
         detail.record.status = RecordStatus::Done;
         detail.record.payment_status = Some(status);
         detail.record.provider_ref = stored.map(ProviderRef::new);
@@ -85,7 +89,7 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         (Class::Pending, 3, 3),
     ];
     for (class, when_paid, when_failed) in table {
-        let reported = hits(vec![hit("ch_1", class)]);
+        let reported = hits(vec![charge_of_sample_payment("ch_1", class)]);
         assert_eq!(
             (row(&paid, &reported), row(&failed, &reported)),
             (when_paid, when_failed),
@@ -93,8 +97,8 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         );
     }
     let second = hits(vec![
-        hit("ch_1", Class::Succeeded),
-        hit("ch_2", Class::Succeeded),
+        charge_of_sample_payment("ch_1", Class::Succeeded),
+        charge_of_sample_payment("ch_2", Class::Succeeded),
     ]);
     assert_eq!(
         row(&paid, &second),
@@ -102,45 +106,60 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         "a charge that our books do not know"
     );
     let newest_counts = [
-        found(60, vec![hit("ch_1", Class::Disputed)]),
-        found(5, vec![hit("ch_1", Class::Succeeded)]),
+        lookup_with_charges(60, vec![charge_of_sample_payment("ch_1", Class::Disputed)]),
+        lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]),
     ];
     assert_eq!(row(&paid, &newest_counts), 3);
-    let of_another_order = hits(vec![foreign(hit("ch_1", Class::Succeeded))]);
+    let of_another_order = hits(vec![charge_of_another_order(charge_of_sample_payment(
+        "ch_1",
+        Class::Succeeded,
+    ))]);
     assert!(
         refused(&paid, &of_another_order).contains("ord_1"),
         "finished with somebody else's charge"
     );
     assert_eq!(
-        row(&paid, &[nothing(400), nothing(5)]),
+        row(&paid, &[empty_lookup(400), empty_lookup(5)]),
         2,
         "paid by our books, and the provider proves to know nothing"
     );
-    assert_eq!(row(&paid, &[nothing(5)]), 3);
+    assert_eq!(row(&paid, &[empty_lookup(5)]), 3);
 }
 
 #[test]
 fn row_4_an_order_that_is_paid_is_not_paid_again() {
-    let mut detail = stuck();
-    detail.siblings = vec![paid("pay_2", "ch_2")];
-    let why = refused(&detail, &hits(vec![hit("ch_1", Class::Succeeded)]));
+    let mut detail = stuck_record_detail();
+    detail.siblings = vec![paid_sibling_payment("pay_2", "ch_2")];
+    let why = refused(
+        &detail,
+        &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)]),
+    );
     assert!(why.contains("pay_2") && why.contains("ch_1"), "{why}");
-    assert_eq!(row(&detail, &hits(vec![hit("ch_1", Class::Succeeded)])), 4);
+    assert_eq!(
+        row(
+            &detail,
+            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+        ),
+        4
+    );
     let beside_a_hold = hits(vec![
-        hit("ch_1", Class::Succeeded),
-        hit("ah_3", Class::Authorised),
+        charge_of_sample_payment("ch_1", Class::Succeeded),
+        charge_of_sample_payment("ah_3", Class::Authorised),
     ]);
     assert_eq!(row(&detail, &beside_a_hold), 4);
-    let on_its_way = decide(&detail, &hits(vec![hit("ch_1", Class::Refunding)]));
+    let on_its_way = decide(
+        &detail,
+        &hits(vec![charge_of_sample_payment("ch_1", Class::Refunding)]),
+    );
     assert!(
         on_its_way.row == 4 && matches!(on_its_way.step, Step::Wait { .. }),
         "{on_its_way:?}"
     );
-    let back = hit("ch_1", Class::Reversed);
+    let back = charge_of_sample_payment("ch_1", Class::Reversed);
     for beside in [
         vec![],
-        vec![hit("ch_3", Class::Failed)],
-        vec![order_only("ch_2", Class::Succeeded)],
+        vec![charge_of_sample_payment("ch_3", Class::Failed)],
+        vec![charge_matching_order_only("ch_2", Class::Succeeded)],
     ] {
         let decision = decide(&detail, &hits([vec![back.clone()], beside].concat()));
         assert!(
@@ -156,7 +175,10 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
         Class::Authorised,
     ] {
         assert_eq!(
-            row(&detail, &hits(vec![back.clone(), hit("ch_3", class)])),
+            row(
+                &detail,
+                &hits(vec![back.clone(), charge_of_sample_payment("ch_3", class)])
+            ),
             7,
             "{class}"
         );
@@ -170,25 +192,43 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
         ..back
     }]);
     assert_eq!(
-        next_step(&detail, &test, &[], &me(), &live, &terms(), now()).row,
+        next_step(
+            &detail,
+            &test,
+            &[],
+            &me(),
+            &live,
+            &sample_provider_guarantees(),
+            sample_now()
+        )
+        .row,
         7
     );
 }
 
 #[test]
 fn row_5_without_fresh_evidence_look_up_first() {
-    assert_eq!(row(&stuck(), &[]), 5);
+    assert_eq!(row(&stuck_record_detail(), &[]), 5);
     assert_eq!(
-        row(&stuck(), &[found(301, vec![hit("ch_1", Class::Succeeded)])]),
+        row(
+            &stuck_record_detail(),
+            &[lookup_with_charges(
+                301,
+                vec![charge_of_sample_payment("ch_1", Class::Succeeded)]
+            )]
+        ),
         5
     );
-    let mut called_again = stuck();
-    called_again.last_attempt_at = Some(ago(3));
+    let mut called_again = stuck_record_detail();
+    called_again.last_attempt_at = Some(seconds_before_sample_now(3));
     assert_eq!(
-        row(&called_again, &hits(vec![hit("ch_1", Class::Succeeded)])),
+        row(
+            &called_again,
+            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+        ),
         5
     );
-    let mut charged = stuck();
+    let mut charged = stuck_record_detail();
     charged.record.recovery_point = Some(RecoveryPoint::Charged);
     charged.record.provider_ref = Some(ProviderRef::new("ch_1"));
     assert_eq!(
@@ -204,17 +244,22 @@ fn row_6_no_answer_concludes_nothing() {
         why: "time-out".to_owned(),
         retry_after_s: Some(7),
     };
-    let Step::Wait { look_again, .. } = decide(&stuck(), &[asked(5, unanswered)]).step else {
+    let Step::Wait { look_again, .. } = decide(
+        &stuck_record_detail(),
+        &[lookup_with_outcome(5, unanswered)],
+    )
+    .step
+    else {
         panic!("must wait")
     };
-    assert_eq!(look_again, Seconds(7).after(ago(5)));
+    assert_eq!(look_again, Seconds(7).after(seconds_before_sample_now(5)));
 }
 
 #[test]
 fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() {
     let half = |observed| {
         let unanswered = Some("by order: time-out".to_owned());
-        [asked(
+        [lookup_with_outcome(
             5,
             LookupOutcome::Found {
                 observed,
@@ -224,7 +269,10 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
         )]
     };
     for class in [Class::Succeeded, Class::Failed] {
-        let decision = decide(&stuck(), &half(vec![hit("ch_1", class)]));
+        let decision = decide(
+            &stuck_record_detail(),
+            &half(vec![charge_of_sample_payment("ch_1", class)]),
+        );
         let Step::Wait { why, .. } = &decision.step else {
             panic!("{class}: {decision:?}")
         };
@@ -234,16 +282,19 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
         );
     }
     assert_eq!(
-        row(&stuck(), &half(vec![hit("ch_1", Class::Disputed)])),
+        row(
+            &stuck_record_detail(),
+            &half(vec![charge_of_sample_payment("ch_1", Class::Disputed)])
+        ),
         7,
         "a refusal stands on what was found"
     );
     assert_eq!(
         row(
-            &stuck(),
+            &stuck_record_detail(),
             &half(vec![
-                hit("ch_1", Class::Succeeded),
-                hit("ch_2", Class::Succeeded)
+                charge_of_sample_payment("ch_1", Class::Succeeded),
+                charge_of_sample_payment("ch_2", Class::Succeeded)
             ])
         ),
         8
@@ -253,7 +304,7 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
 #[test]
 fn row_7_what_does_not_fit_is_refused() {
     let odd = |change: fn(&mut Observed)| {
-        let mut charge = hit("ch_1", Class::Succeeded);
+        let mut charge = charge_of_sample_payment("ch_1", Class::Succeeded);
         change(&mut charge);
         charge
     };
@@ -262,13 +313,17 @@ fn row_7_what_does_not_fit_is_refused() {
         odd(|charge| charge.money.captured = Some(1)),
         odd(|charge| charge.money.refunded = Some(1)),
         odd(|charge| charge.money.currency = "USD".to_owned()),
-        hit("ch_1", Class::Reversed),
-        hit("ch_1", Class::Refunding),
-        hit("ch_1", Class::Disputed),
-        hit("ch_1", Class::ChargedBack),
+        charge_of_sample_payment("ch_1", Class::Reversed),
+        charge_of_sample_payment("ch_1", Class::Refunding),
+        charge_of_sample_payment("ch_1", Class::Disputed),
+        charge_of_sample_payment("ch_1", Class::ChargedBack),
     ];
     for charge in charges {
-        assert_eq!(row(&stuck(), &hits(vec![charge.clone()])), 7, "{charge:?}");
+        assert_eq!(
+            row(&stuck_record_detail(), &hits(vec![charge.clone()])),
+            7,
+            "{charge:?}"
+        );
     }
     let live = Policy {
         mode: Some(Mode::Live),
@@ -276,10 +331,19 @@ fn row_7_what_does_not_fit_is_refused() {
     };
     let test = hits(vec![Observed {
         mode: Some(Mode::Test),
-        ..hit("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", Class::Succeeded)
     }]);
     assert_eq!(
-        next_step(&stuck(), &test, &[], &me(), &live, &terms(), now()).row,
+        next_step(
+            &stuck_record_detail(),
+            &test,
+            &[],
+            &me(),
+            &live,
+            &sample_provider_guarantees(),
+            sample_now()
+        )
+        .row,
         7
     );
 }
@@ -287,68 +351,91 @@ fn row_7_what_does_not_fit_is_refused() {
 #[test]
 fn row_7_a_charge_that_names_somebody_else_is_never_adopted() {
     let why = refused(
-        &stuck(),
-        &hits(vec![foreign(hit("ch_1", Class::Succeeded))]),
+        &stuck_record_detail(),
+        &hits(vec![charge_of_another_order(charge_of_sample_payment(
+            "ch_1",
+            Class::Succeeded,
+        ))]),
     );
     assert!(
         why.contains("pay:shop-eu:7Q4K-91ab") && why.contains("order ord_1"),
         "both owners are named: {why}"
     );
-    let mut detail = stuck();
-    detail.siblings = vec![Sibling {
+    let mut detail = stuck_record_detail();
+    detail.siblings = vec![SiblingPayment {
         status: PaymentStatus::Unknown,
-        ..paid("pay_2", "ch_1")
+        ..paid_sibling_payment("pay_2", "ch_1")
     }];
-    assert!(refused(&detail, &hits(vec![hit("ch_1", Class::Succeeded)])).contains("pay_2"));
-    let mut owned = stuck();
+    assert!(
+        refused(
+            &detail,
+            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+        )
+        .contains("pay_2")
+    );
+    let mut owned = stuck_record_detail();
     owned.record.provider_ref = Some(ProviderRef::new("ch_1"));
     owned.ref_owner = Some(PaymentId::new("pay_9"));
-    assert!(refused(&owned, &hits(vec![hit("ch_1", Class::Succeeded)])).contains("pay_9"));
+    assert!(
+        refused(
+            &owned,
+            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+        )
+        .contains("pay_9")
+    );
     let unnamed = Observed {
         reference: None,
         order: None,
         provider_key: None,
-        ..hit("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", Class::Succeeded)
     };
-    assert!(refused(&stuck(), &hits(vec![unnamed])).contains("may belong to this one"));
+    assert!(
+        refused(&stuck_record_detail(), &hits(vec![unnamed])).contains("may belong to this one")
+    );
 }
 
 #[test]
 fn another_row_of_the_same_key_is_the_same_intent() {
-    let mut detail = stuck();
-    let row_before = Sibling {
+    let mut detail = stuck_record_detail();
+    let row_before = SiblingPayment {
         key: detail.record.id.key.clone(),
-        ..paid("pay_0", "ch_0")
+        ..paid_sibling_payment("pay_0", "ch_0")
     };
-    detail.siblings = vec![Sibling {
+    detail.siblings = vec![SiblingPayment {
         status: PaymentStatus::Unknown,
         provider_ref: None,
         ..row_before.clone()
     }];
     let of_the_first_row = Observed {
         reference: Some(PaymentId::new("pay_0")),
-        ..hit("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", Class::Succeeded)
     };
     assert_eq!(row(&detail, &hits(vec![of_the_first_row])), 10);
     assert_eq!(
-        decide(&detail, &[nothing(400), nothing(5)]).step,
+        decide(&detail, &[empty_lookup(400), empty_lookup(5)]).step,
         Step::LetRetry,
         "one key charges once"
     );
     detail.siblings = vec![row_before];
     assert!(
-        refused(&detail, &hits(vec![hit("ch_0", Class::Succeeded)]))
-            .contains("stored on payment pay_0")
+        refused(
+            &detail,
+            &hits(vec![charge_of_sample_payment("ch_0", Class::Succeeded)])
+        )
+        .contains("stored on payment pay_0")
     );
 }
 
 #[test]
 fn row_8_two_charges_are_never_take_the_newest() {
-    let own = hit("ch_1", Class::Succeeded);
+    let own = charge_of_sample_payment("ch_1", Class::Succeeded);
     assert_eq!(
         row(
-            &stuck(),
-            &hits(vec![own.clone(), hit("ch_2", Class::Succeeded)])
+            &stuck_record_detail(),
+            &hits(vec![
+                own.clone(),
+                charge_of_sample_payment("ch_2", Class::Succeeded)
+            ])
         ),
         8
     );
@@ -360,82 +447,114 @@ fn row_8_two_charges_are_never_take_the_newest() {
         Class::Open,
         Class::Authorised,
     ] {
-        let other = order_only("ch_2", class);
+        let other = charge_matching_order_only("ch_2", class);
         assert_eq!(
-            row(&stuck(), &hits(vec![own.clone(), other.clone()])),
+            row(
+                &stuck_record_detail(),
+                &hits(vec![own.clone(), other.clone()])
+            ),
             8,
             "{class}"
         );
         assert_eq!(
-            row(&stuck(), &hits(vec![other])),
+            row(&stuck_record_detail(), &hits(vec![other])),
             8,
             "{class}: it is never \"not found\""
         );
     }
     assert_eq!(
         row(
-            &stuck(),
-            &hits(vec![own, order_only("ch_2", Class::Failed)])
+            &stuck_record_detail(),
+            &hits(vec![own, charge_matching_order_only("ch_2", Class::Failed)])
         ),
         10
     );
     assert!(matches!(
-        decide(&stuck(), &hits(vec![order_only("ch_2", Class::Failed)])).step,
+        decide(
+            &stuck_record_detail(),
+            &hits(vec![charge_matching_order_only("ch_2", Class::Failed)])
+        )
+        .step,
         Step::Refuse(_)
     ));
 }
 
 #[test]
 fn a_charge_that_took_money_and_vanished_decides_nothing() {
-    let earlier = found(60, vec![hit("ch_9", Class::Succeeded)]);
+    let earlier = lookup_with_charges(60, vec![charge_of_sample_payment("ch_9", Class::Succeeded)]);
     for latest in [Class::Failed, Class::Succeeded] {
-        let evidence = [found(5, vec![hit("ch_1", latest)]), earlier.clone()];
-        assert!(row(&stuck(), &evidence) == 8 && refused(&stuck(), &evidence).contains("ch_9"));
+        let evidence = [
+            lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", latest)]),
+            earlier.clone(),
+        ];
+        assert!(
+            row(&stuck_record_detail(), &evidence) == 8
+                && refused(&stuck_record_detail(), &evidence).contains("ch_9")
+        );
     }
     // The same charge under another word, or another of its names, is what the provider says now.
     assert_eq!(
         row(
-            &stuck(),
-            &[found(5, vec![hit("ch_9", Class::Failed)]), earlier.clone()]
+            &stuck_record_detail(),
+            &[
+                lookup_with_charges(5, vec![charge_of_sample_payment("ch_9", Class::Failed)]),
+                earlier.clone()
+            ]
         ),
         13
     );
     let renamed = Observed {
         aliases: vec![ProviderRef::new("ch_9")],
-        ..hit("pi_9", Class::Succeeded)
+        ..charge_of_sample_payment("pi_9", Class::Succeeded)
     };
     assert_eq!(
-        row(&stuck(), &[found(5, vec![renamed]), earlier.clone()]),
+        row(
+            &stuck_record_detail(),
+            &[lookup_with_charges(5, vec![renamed]), earlier.clone()]
+        ),
         10
     );
     assert!(
-        refused(&stuck(), &[earlier, nothing(400), nothing(5)]).contains("ch_9"),
+        refused(
+            &stuck_record_detail(),
+            &[earlier, empty_lookup(400), empty_lookup(5)]
+        )
+        .contains("ch_9"),
         "nor is it \"not found\""
     );
 }
 
 #[test]
 fn rows_9_to_12_only_a_final_status_is_final() {
-    let of = |charges| row(&stuck(), &hits(charges));
+    let of = |charges| row(&stuck_record_detail(), &hits(charges));
     for class in [Class::Pending, Class::Open, Class::Unrecognised] {
         assert_eq!(
-            of(vec![hit("ch_1", Class::Succeeded), hit("ch_2", class)]),
+            of(vec![
+                charge_of_sample_payment("ch_1", Class::Succeeded),
+                charge_of_sample_payment("ch_2", class)
+            ]),
             9,
             "{class}"
         );
     }
-    assert_eq!(of(vec![hit("ch_1", Class::Succeeded)]), 10);
+    assert_eq!(
+        of(vec![charge_of_sample_payment("ch_1", Class::Succeeded)]),
+        10
+    );
     assert_eq!(
         of(vec![
-            hit("ch_1", Class::Succeeded),
-            hit("ah_2", Class::Authorised),
-            hit("ch_3", Class::Failed)
+            charge_of_sample_payment("ch_1", Class::Succeeded),
+            charge_of_sample_payment("ah_2", Class::Authorised),
+            charge_of_sample_payment("ch_3", Class::Failed)
         ]),
         10
     );
     for class in [Class::Authorised, Class::Pending, Class::Unrecognised] {
         assert_eq!(
-            of(vec![hit("ch_1", class), hit("ch_2", Class::Failed)]),
+            of(vec![
+                charge_of_sample_payment("ch_1", class),
+                charge_of_sample_payment("ch_2", Class::Failed)
+            ]),
             12,
             "{class}"
         );
@@ -444,31 +563,43 @@ fn rows_9_to_12_only_a_final_status_is_final() {
 
 #[test]
 fn row_10_a_ref_we_stored_has_to_be_among_the_charges() {
-    let mut detail = stuck();
+    let mut detail = stuck_record_detail();
     detail.record.provider_ref = Some(ProviderRef::new("ch_9"));
-    assert_eq!(row(&detail, &hits(vec![hit("ch_1", Class::Succeeded)])), 14);
+    assert_eq!(
+        row(
+            &detail,
+            &hits(vec![charge_of_sample_payment("ch_1", Class::Succeeded)])
+        ),
+        14
+    );
     let named = Observed {
         aliases: vec![ProviderRef::new("ch_9")],
-        ..hit("ch_1", Class::Succeeded)
+        ..charge_of_sample_payment("ch_1", Class::Succeeded)
     };
     assert_eq!(row(&detail, &hits(vec![named])), 10);
 }
 
 #[test]
 fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
-    let open = hits(vec![hit("ch_1", Class::Open), hit("ch_2", Class::Failed)]);
-    let Step::Refuse(refusal) = decide(&stuck(), &open).step else {
+    let open = hits(vec![
+        charge_of_sample_payment("ch_1", Class::Open),
+        charge_of_sample_payment("ch_2", Class::Failed),
+    ]);
+    let Step::Refuse(refusal) = decide(&stuck_record_detail(), &open).step else {
         panic!("must refuse")
     };
     assert!(refusal.way_out.contains("cancel ch_1"), "{refusal:?}");
-    assert_eq!(row(&stuck(), &open), 11);
-    let mut recent = stuck();
-    recent.last_attempt_at = Some(ago(100));
+    assert_eq!(row(&stuck_record_detail(), &open), 11);
+    let mut recent = stuck_record_detail();
+    recent.last_attempt_at = Some(seconds_before_sample_now(100));
     assert_eq!(row(&recent, &open), 12, "the customer may be at it");
     assert_eq!(
         row(
-            &stuck(),
-            &hits(vec![hit("ch_1", Class::Open), hit("ch_2", Class::Pending)])
+            &stuck_record_detail(),
+            &hits(vec![
+                charge_of_sample_payment("ch_1", Class::Open),
+                charge_of_sample_payment("ch_2", Class::Pending)
+            ])
         ),
         12
     );
@@ -476,20 +607,26 @@ fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
 
 #[test]
 fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
-    let declined = vec![hit("ch_1", Class::Failed), hit("ch_2", Class::Failed)];
-    let decision = decide(&stuck(), &hits(declined.clone()));
+    let declined = vec![
+        charge_of_sample_payment("ch_1", Class::Failed),
+        charge_of_sample_payment("ch_2", Class::Failed),
+    ];
+    let decision = decide(&stuck_record_detail(), &hits(declined.clone()));
     assert!(
         decision.row == 13 && matches!(decision.step, Step::FinishAsFailed { .. }),
         "{decision:?}"
     );
-    let mut recent = stuck();
-    recent.last_attempt_at = Some(ago(100));
+    let mut recent = stuck_record_detail();
+    recent.last_attempt_at = Some(seconds_before_sample_now(100));
     let may_miss = LookupOutcome::Found {
         observed: declined.clone(),
         unanswered: None,
         others: Absence::MayHaveMissed,
     };
-    for (detail, evidence) in [(recent, hits(declined)), (stuck(), [asked(5, may_miss)])] {
+    for (detail, evidence) in [
+        (recent, hits(declined)),
+        (stuck_record_detail(), [lookup_with_outcome(5, may_miss)]),
+    ] {
         let decision = decide(&detail, &evidence);
         assert!(
             decision.row == 13 && matches!(decision.step, Step::Wait { .. }),
@@ -500,18 +637,18 @@ fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
 
 #[test]
 fn row_14_a_stored_ref_the_provider_does_not_know_is_escalated() {
-    let mut detail = stuck();
+    let mut detail = stuck_record_detail();
     detail.record.provider_ref = Some(ProviderRef::new("ch_1"));
-    assert_eq!(row(&detail, &[nothing(400), nothing(5)]), 14);
+    assert_eq!(row(&detail, &[empty_lookup(400), empty_lookup(5)]), 14);
 }
 
 #[test]
 fn row_15_one_not_found_is_no_proof() {
-    assert_eq!(row(&stuck(), &[nothing(5)]), 15);
-    let mut recent = stuck();
-    recent.record.lease.until = Some(ago(450));
+    assert_eq!(row(&stuck_record_detail(), &[empty_lookup(5)]), 15);
+    let mut recent = stuck_record_detail();
+    recent.record.lease.until = Some(seconds_before_sample_now(450));
     assert_eq!(
-        row(&recent, &[nothing(400), nothing(5)]),
+        row(&recent, &[empty_lookup(400), empty_lookup(5)]),
         15,
         "the lease ended too late for the first"
     );
@@ -519,31 +656,31 @@ fn row_15_one_not_found_is_no_proof() {
 
 #[test]
 fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
-    let proof = [nothing(400), nothing(5)];
+    let proof = [empty_lookup(400), empty_lookup(5)];
     assert_eq!(
-        decide(&stuck(), &proof),
+        decide(&stuck_record_detail(), &proof),
         Decision {
             row: 16,
             step: Step::LetRetry
         }
     );
     let with = |status| {
-        let mut detail = stuck();
-        detail.siblings = vec![Sibling {
+        let mut detail = stuck_record_detail();
+        detail.siblings = vec![SiblingPayment {
             status,
-            ..paid("pay_2", "ch_2")
+            ..paid_sibling_payment("pay_2", "ch_2")
         }];
         decide(&detail, &proof)
     };
     assert_eq!(with(PaymentStatus::Failed).step, Step::LetRetry);
-    let mut timed_out = stuck();
-    timed_out.siblings = vec![Sibling {
+    let mut timed_out = stuck_record_detail();
+    timed_out.siblings = vec![SiblingPayment {
         status: PaymentStatus::Failed,
         provider_ref: None,
-        ..paid("pay_2", "ch_2")
+        ..paid_sibling_payment("pay_2", "ch_2")
     }];
     assert_eq!(
-        decide(&timed_out, &[nothing(400), nothing(5)]).row,
+        decide(&timed_out, &[empty_lookup(400), empty_lookup(5)]).row,
         18,
         "a time-out taken for a failure may be a charge"
     );
@@ -564,28 +701,36 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
             "{status}: {why}"
         );
     }
-    let mut many = stuck();
+    let mut many = stuck_record_detail();
     many.siblings = vec![
-        Sibling {
+        SiblingPayment {
             status: PaymentStatus::Failed,
-            ..paid("pay_2", "ch_2")
+            ..paid_sibling_payment("pay_2", "ch_2")
         };
-        MOST_SIBLINGS
+        MAX_SIBLING_PAYMENTS
     ];
     assert_eq!(row(&many, &proof), 18, "there may be more that nobody read");
 }
 
 #[test]
 fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
-    let mut bare = stuck();
+    let mut bare = stuck_record_detail();
     (bare.record.lease, bare.record.attempt, bare.last_attempt_at) = (Lease::default(), None, None);
-    let proof = [nothing(400), nothing(5)];
+    let proof = [empty_lookup(400), empty_lookup(5)];
     let by = |detail: &RecordDetail, last_send_after| {
         let policy = Policy {
             last_send_after,
             ..Policy::default()
         };
-        next_step(detail, &proof, &[], &me(), &policy, &terms(), now())
+        next_step(
+            detail,
+            &proof,
+            &[],
+            &me(),
+            &policy,
+            &sample_provider_guarantees(),
+            sample_now(),
+        )
     };
     assert!(matches!(
         by(&bare, None),
@@ -613,48 +758,59 @@ fn a_disputed_look_up_proves_nothing_and_keeps_no_charge_from_being_adopted() {
         disputed: Some("lee (INC-1): wrong account".to_owned()),
         ..evidence
     };
-    let took = found(5, vec![hit("ch_1", Class::Succeeded)]);
-    assert_eq!(row(&stuck(), &[disputed(took.clone())]), 5, "look up again");
+    let took = lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
+    assert_eq!(
+        row(&stuck_record_detail(), &[disputed(took.clone())]),
+        5,
+        "look up again"
+    );
     assert_eq!(
         row(
-            &stuck(),
+            &stuck_record_detail(),
             &[
-                disputed(found(60, vec![hit("ch_9", Class::Succeeded)])),
+                disputed(lookup_with_charges(
+                    60,
+                    vec![charge_of_sample_payment("ch_9", Class::Succeeded)]
+                )),
                 took
             ]
         ),
         10
     );
     let why = refused(
-        &stuck(),
-        &[disputed(nothing(2_000)), nothing(400), nothing(5)],
+        &stuck_record_detail(),
+        &[
+            disputed(empty_lookup(2_000)),
+            empty_lookup(400),
+            empty_lookup(5),
+        ],
     );
     assert!(why.contains("disputed by lee (INC-1)"), "{why}");
 }
 
 #[test]
 fn rows_17_and_18_the_key_decides() {
-    let proof = [nothing(400), nothing(5)];
-    let no_keys = ProviderTerms {
+    let proof = [empty_lookup(400), empty_lookup(5)];
+    let no_keys = ProviderGuarantees {
         key_retention: None,
         settle: Seconds(60),
         escalate_after: None,
     };
     assert_eq!(
         next_step(
-            &stuck(),
+            &stuck_record_detail(),
             &proof,
             &[],
             &me(),
             &Policy::default(),
             &no_keys,
-            now()
+            sample_now()
         )
         .row,
         17
     );
-    let mut old = stuck();
-    old.record.first_key_use = Some(ago(86_400 + 3_600));
+    let mut old = stuck_record_detail();
+    old.record.first_key_use = Some(seconds_before_sample_now(86_400 + 3_600));
     assert_eq!(
         decide(&old, &proof),
         Decision {
@@ -662,14 +818,14 @@ fn rows_17_and_18_the_key_decides() {
             step: Step::FinishAsNotCharged
         }
     );
-    old.siblings = vec![paid("pay_2", "ch_2")];
+    old.siblings = vec![paid_sibling_payment("pay_2", "ch_2")];
     assert_eq!(
         decide(&old, &proof).step,
         Step::FinishAsNotCharged,
         "paid by another payment, and never charged"
     );
-    let mut nearly = stuck();
-    nearly.record.first_key_use = Some(ago(86_400 - 1_800));
+    let mut nearly = stuck_record_detail();
+    nearly.record.first_key_use = Some(seconds_before_sample_now(86_400 - 1_800));
     let decision = decide(&nearly, &proof);
     assert!(
         decision.row == 18 && matches!(decision.step, Step::Wait { .. }),
@@ -681,17 +837,17 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 4_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_input_leads_to_a_step_that_can_hurt(detail in any_detail(), evidence in any_evidence()) {
+    fn no_input_leads_to_a_step_that_can_hurt(detail in any_record_detail(), evidence in any_lookup_history()) {
         let decision = decide(&detail, &evidence);
         let latest = evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id));
-        let fresh = latest.is_some_and(|latest| time::age(latest.started_at, now()) <= Seconds(300));
-        let live_for_another = detail.record.lease.is_live(now()) && detail.record.lease.holder != Some(me());
+        let fresh = latest.is_some_and(|latest| time::age(latest.started_at, sample_now()) <= Seconds(300));
+        let live_for_another = detail.record.lease.is_live(sample_now()) && detail.record.lease.holder != Some(me());
         let hits: Vec<&Observed> = latest.into_iter().flat_map(|latest| match &latest.outcome {
             LookupOutcome::Found { observed, .. } => observed.iter().collect(),
             LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Vec::new(),
         }).collect();
         let paid_otherwise = detail.siblings.iter().any(|sibling| sibling.status == PaymentStatus::Succeeded);
-        let own = |charge: &Observed| charge.owner(&detail) == ChargeOwner::ThisPayment;
+        let own = |charge: &Observed| charge.owning_payment_or_order(&detail) == ChargeOwner::ThisPayment;
         let ever_found = || evidence.iter().any(|evidence| !evidence.charges().is_empty());
         match &decision.step {
             Step::Adopt { charge } => {
@@ -701,7 +857,7 @@ proptest! {
                 prop_assert!(own(charge), "never a charge that names another order or payment");
                 prop_assert!(detail.siblings.iter().all(|sibling| sibling.provider_ref.as_ref() != Some(&charge.provider_ref)));
                 prop_assert!(!paid_otherwise);
-                let moved = hits.iter().filter(|hit| hit.class.moved_money()).count();
+                let moved = hits.iter().filter(|hit| hit.class.has_ever_moved_money()).count();
                 prop_assert_eq!(moved, 1, "never take one of several");
             }
             Step::FinishAsFailed { charge, .. } => {

@@ -3,31 +3,34 @@
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
 use payments::policy::Policy;
 use payments::recovery::*;
-use payments::samples::{ago, asked, found, hit, nothing, now, terms};
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, lookup_with_charges, lookup_with_outcome, sample_now,
+    sample_provider_guarantees, seconds_before_sample_now,
+};
 use payments::time::Seconds;
 
 fn disputed(seconds: u64) -> Evidence {
     Evidence {
         disputed: Some("lee (INC-1): wrong account".to_owned()),
-        ..nothing(seconds)
+        ..empty_lookup(seconds)
     }
 }
 
 fn proven(look_ups: &[Evidence], last_attempt: u64) -> bool {
-    let judged = not_found(
+    let judged = evaluate_no_charge_proof(
         look_ups,
-        ago(last_attempt),
+        seconds_before_sample_now(last_attempt),
         &Policy::default(),
-        &terms(),
-        now(),
+        &sample_provider_guarantees(),
+        sample_now(),
     );
-    if let NotFound::NotYet { why, look_again } = &judged {
+    if let NoChargeVerdict::NotYet { why, look_again } = &judged {
         assert!(
-            !why.is_empty() && *look_again >= now(),
+            !why.is_empty() && *look_again >= sample_now(),
             "{why} {look_again}"
         );
     }
-    matches!(judged, NotFound::Proven { .. })
+    matches!(judged, NoChargeVerdict::Proven { .. })
 }
 
 #[test]
@@ -41,86 +44,112 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
         retry_after_s: None,
     };
     let table = [
-        ("two that agree", vec![nothing(400), nothing(5)], true),
-        ("in any order", vec![nothing(5), nothing(400)], true),
+        (
+            "two that agree",
+            vec![empty_lookup(400), empty_lookup(5)],
+            true,
+        ),
+        (
+            "in any order",
+            vec![empty_lookup(5), empty_lookup(400)],
+            true,
+        ),
         (
             "days ago, and nothing was sent since",
-            vec![nothing(90_400), nothing(90_000)],
+            vec![empty_lookup(90_400), empty_lookup(90_000)],
             true,
         ),
         (
             "silence takes nothing away",
-            vec![nothing(400), nothing(50), asked(5, silence.clone())],
+            vec![
+                empty_lookup(400),
+                empty_lookup(50),
+                lookup_with_outcome(5, silence.clone()),
+            ],
             true,
         ),
         ("none", vec![], false),
         (
             "silence only",
-            vec![asked(400, silence.clone()), asked(5, silence)],
+            vec![
+                lookup_with_outcome(400, silence.clone()),
+                lookup_with_outcome(5, silence),
+            ],
             false,
         ),
-        ("one", vec![nothing(5)], false),
-        ("too close together", vec![nothing(100), nothing(5)], false),
-        ("too far apart", vec![nothing(2_400), nothing(5)], false),
+        ("one", vec![empty_lookup(5)], false),
+        (
+            "too close together",
+            vec![empty_lookup(100), empty_lookup(5)],
+            false,
+        ),
+        (
+            "too far apart",
+            vec![empty_lookup(2_400), empty_lookup(5)],
+            false,
+        ),
         (
             "a search index now",
-            vec![nothing(400), asked(5, search.clone())],
+            vec![empty_lookup(400), lookup_with_outcome(5, search.clone())],
             false,
         ),
         (
             "a search index before",
-            vec![asked(400, search), nothing(5)],
+            vec![lookup_with_outcome(400, search), empty_lookup(5)],
             false,
         ),
         (
             "it was seen long ago",
             vec![
-                found(9_000, vec![hit("c", Class::Succeeded)]),
-                nothing(400),
-                nothing(5),
+                lookup_with_charges(9_000, vec![charge_of_sample_payment("c", Class::Succeeded)]),
+                empty_lookup(400),
+                empty_lookup(5),
             ],
             false,
         ),
         (
             "it was seen on its way",
             vec![
-                found(9_000, vec![hit("c", Class::Pending)]),
-                nothing(400),
-                nothing(5),
+                lookup_with_charges(9_000, vec![charge_of_sample_payment("c", Class::Pending)]),
+                empty_lookup(400),
+                empty_lookup(5),
             ],
             false,
         ),
         (
             "declined long ago",
             vec![
-                found(9_000, vec![hit("c", Class::Failed)]),
-                nothing(400),
-                nothing(5),
+                lookup_with_charges(9_000, vec![charge_of_sample_payment("c", Class::Failed)]),
+                empty_lookup(400),
+                empty_lookup(5),
             ],
             false,
         ),
         (
             "declined in between",
             vec![
-                nothing(400),
-                found(200, vec![hit("c", Class::Failed)]),
-                nothing(5),
+                empty_lookup(400),
+                lookup_with_charges(200, vec![charge_of_sample_payment("c", Class::Failed)]),
+                empty_lookup(5),
             ],
             false,
         ),
         (
             "one of them disputed",
-            vec![disputed(400), nothing(5)],
+            vec![disputed(400), empty_lookup(5)],
             false,
         ),
         (
             "any of them disputed",
-            vec![disputed(9_000), nothing(400), nothing(5)],
+            vec![disputed(9_000), empty_lookup(400), empty_lookup(5)],
             false,
         ),
         (
             "declined last",
-            vec![nothing(400), found(5, vec![hit("c", Class::Failed)])],
+            vec![
+                empty_lookup(400),
+                lookup_with_charges(5, vec![charge_of_sample_payment("c", Class::Failed)]),
+            ],
             false,
         ),
     ];
@@ -131,21 +160,25 @@ fn two_agreeing_look_ups_after_the_last_attempt_prove_absence() {
 
 #[test]
 fn the_settle_time_after_the_last_attempt_counts_for_both() {
-    let both = [nothing(400), nothing(5)];
+    let both = [empty_lookup(400), empty_lookup(5)];
     assert!(proven(&both, 400 + 60 + 120 + 1));
     assert!(
         !proven(&both, 400 + 60 + 120),
         "the first was made too early"
     );
     assert!(!proven(&both, 0));
-    let NotFound::NotYet { look_again, .. } =
-        not_found(&both, ago(10), &Policy::default(), &terms(), now())
-    else {
+    let NoChargeVerdict::NotYet { look_again, .. } = evaluate_no_charge_proof(
+        &both,
+        seconds_before_sample_now(10),
+        &Policy::default(),
+        &sample_provider_guarantees(),
+        sample_now(),
+    ) else {
         panic!("must wait");
     };
     assert_eq!(
         look_again,
-        Seconds(295).after(now()),
+        Seconds(295).after(sample_now()),
         "a gap after the latest, later than the settle time"
     );
 }

@@ -1,92 +1,108 @@
 //! The recovery table where charges name only the order, are unattributed, or were looked for with an uncalibrated key.
 
 use payments::calibration::Calibration;
-use payments::evidence::{Class, Evidence, FoundBy, Observed};
+use payments::evidence::{ChargeMatchBasis, Class, Evidence, Observed};
 use payments::ids::Holder;
 use payments::payment::PaymentStatus;
 use payments::policy::Policy;
-use payments::record::{Lease, RecordDetail, Sibling};
+use payments::record::{Lease, RecordDetail, SiblingPayment};
 use payments::recovery::{Decision, Step, next_step};
-use payments::samples::{found, hit, nothing, now, paid, stuck, terms};
-use payments::terms::Orders;
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, lookup_with_charges, paid_sibling_payment, sample_now,
+    sample_provider_guarantees, stuck_record_detail,
+};
+use payments::terms::OrderPaymentModel;
 use payments::time::Seconds;
 
 fn decide(detail: &RecordDetail, evidence: Evidence) -> Decision {
     let caller = Holder::new("operator:dana");
     let policy = Policy::default();
-    next_step(detail, &[evidence], &[], &caller, &policy, &terms(), now())
+    next_step(
+        detail,
+        &[evidence],
+        &[],
+        &caller,
+        &policy,
+        &sample_provider_guarantees(),
+        sample_now(),
+    )
 }
 
 fn row(detail: &RecordDetail, hits: &[Observed]) -> u8 {
-    decide(detail, found(5, hits.to_vec())).row
+    decide(detail, lookup_with_charges(5, hits.to_vec())).row
 }
 
 fn of_the_order(name: &str, class: Class) -> Observed {
     Observed {
         reference: None,
         provider_key: None,
-        ..hit(name, class)
+        ..charge_of_sample_payment(name, class)
     }
 }
 
 fn unattributed() -> Observed {
     let mut charge = of_the_order("ch_stray", Class::Succeeded);
     charge.order = None;
-    charge.details.found_by = FoundBy::AmountAndTime;
+    charge.details.found_by = ChargeMatchBasis::AmountAndTime;
     charge
 }
 
 #[test]
 fn the_orders_only_charge_is_adopted_where_no_other_payment_can_claim_it() {
     let only = [of_the_order("ch_1", Class::Succeeded)];
-    assert_eq!(row(&stuck(), &only), 10);
+    assert_eq!(row(&stuck_record_detail(), &only), 10);
     for (status, expected) in [
         (PaymentStatus::Failed, 10),
         (PaymentStatus::Unknown, 8),
         (PaymentStatus::Succeeded, 8),
     ] {
-        let mut detail = stuck();
-        detail.siblings.push(Sibling {
+        let mut detail = stuck_record_detail();
+        detail.siblings.push(SiblingPayment {
             status,
-            ..paid("pay_2", "ch_2")
+            ..paid_sibling_payment("pay_2", "ch_2")
         });
         assert_eq!(row(&detail, &only), expected);
     }
-    let mut renewals = stuck();
-    renewals.terms.orders = Orders::PaidSeveralTimes;
+    let mut renewals = stuck_record_detail();
+    renewals.terms.orders = OrderPaymentModel::PaidSeveralTimes;
     assert_eq!(row(&renewals, &only), 8);
     let mut smaller = only.clone();
     smaller[0].money.amount = 100;
-    assert_eq!(row(&stuck(), &smaller), 7);
+    assert_eq!(row(&stuck_record_detail(), &smaller), 7);
     let second = of_the_order("ch_2", Class::Open);
-    assert_eq!(row(&stuck(), &[only[0].clone(), second]), 8);
+    assert_eq!(row(&stuck_record_detail(), &[only[0].clone(), second]), 8);
 }
 
 #[test]
 fn an_unattributed_charge_blocks_a_failure_and_no_adoption() {
-    let beside = |class| row(&stuck(), &[hit("ch_1", class), unattributed()]);
+    let beside = |class| {
+        row(
+            &stuck_record_detail(),
+            &[charge_of_sample_payment("ch_1", class), unattributed()],
+        )
+    };
     assert_eq!(beside(Class::Succeeded), 10);
     assert_eq!(beside(Class::Failed), 7);
-    assert_eq!(row(&stuck(), &[unattributed()]), 7);
+    assert_eq!(row(&stuck_record_detail(), &[unattributed()]), 7);
 }
 
 #[test]
 fn an_abandoned_payment_is_to_be_cancelled_even_without_a_lease_or_key() {
-    let mut detail = stuck();
+    let mut detail = stuck_record_detail();
     detail.record.lease = Lease::default();
     detail.provider_key = None;
     let open = ["ch_1", "ch_2"].map(|name| of_the_order(name, Class::Open));
     assert_eq!(row(&detail, &open), 11);
-    detail.record.changed_at = now();
+    detail.record.changed_at = sample_now();
     assert_eq!(row(&detail, &open), 12);
 }
 
 #[test]
 fn a_hold_is_escalated_on_its_last_day() {
     let step = |hours: u64| {
-        let mut hold = hit("ch_1", Class::Authorised);
-        hold.details.hold_expires_at = Some(Seconds(hours * 3_600).after(now()));
-        decide(&stuck(), found(5, vec![hold])).step
+        let mut hold = charge_of_sample_payment("ch_1", Class::Authorised);
+        hold.details.hold_expires_at = Some(Seconds(hours * 3_600).after(sample_now()));
+        decide(&stuck_record_detail(), lookup_with_charges(5, vec![hold])).step
     };
     assert!(matches!(step(48), Step::Wait { why, .. } if why.contains("2026-12-02")));
     assert!(matches!(step(4), Step::Refuse(refusal) if refusal.why.contains("2026-11-30")));
@@ -96,10 +112,20 @@ fn a_hold_is_escalated_on_its_last_day() {
 fn after_a_failed_calibration_the_fix_is_named_instead_of_a_wait() {
     let why = "Replace the key.".to_owned();
     let failed = Calibration::Failed { why: why.clone() };
-    for evidence in [nothing(5), found(5, vec![hit("ch_1", Class::Failed)])] {
-        let step = decide(&stuck(), evidence.with_calibration(failed.clone())).step;
+    for evidence in [
+        empty_lookup(5),
+        lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Failed)]),
+    ] {
+        let step = decide(
+            &stuck_record_detail(),
+            evidence.with_calibration(failed.clone()),
+        )
+        .step;
         assert!(matches!(step, Step::Refuse(refusal) if refusal.way_out == why));
     }
-    let charged = found(5, vec![hit("ch_1", Class::Succeeded)]);
-    assert_eq!(decide(&stuck(), charged.with_calibration(failed)).row, 10);
+    let charged = lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Succeeded)]);
+    assert_eq!(
+        decide(&stuck_record_detail(), charged.with_calibration(failed)).row,
+        10
+    );
 }

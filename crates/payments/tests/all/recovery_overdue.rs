@@ -2,27 +2,30 @@
 
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
 use payments::ids::Holder;
-use payments::policy::{Policy, ProviderTerms};
+use payments::policy::{Policy, ProviderGuarantees};
 use payments::recovery::{Step, next_step};
-use payments::samples::{asked, found, hit, nothing, now, stuck, terms};
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, lookup_with_charges, lookup_with_outcome, sample_now,
+    sample_provider_guarantees, stuck_record_detail,
+};
 use payments::time::Seconds;
 
 /// The step for a payment whose last possible attempt was 1,200 seconds ago.
 fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String {
-    let terms = ProviderTerms {
+    let terms = ProviderGuarantees {
         settle: Seconds(settle),
         escalate_after: escalate_after.map(Seconds),
-        ..terms()
+        ..sample_provider_guarantees()
     };
     let me = Holder::new("operator:dana");
     let decision = next_step(
-        &stuck(),
+        &stuck_record_detail(),
         &[evidence],
         &[],
         &me,
         &Policy::default(),
         &terms,
-        now(),
+        sample_now(),
     );
     let row = decision.row;
     if let Step::Wait { why, .. } = &decision.step {
@@ -36,12 +39,12 @@ fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String 
 
 #[test]
 fn waiting_ends_when_time_cannot_help() {
-    let charge = |class| found(5, vec![hit("ch_1", class)]);
+    let charge = |class| lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", class)]);
     let unproven = || {
         let (absence, why) = (Absence::MayHaveMissed, "the date may be wrong".to_owned());
-        asked(5, LookupOutcome::NotFound { absence, why })
+        lookup_with_outcome(5, LookupOutcome::NotFound { absence, why })
     };
-    let mut without_amount = hit("ch_1", Class::Pending);
+    let mut without_amount = charge_of_sample_payment("ch_1", Class::Pending);
     without_amount.money.amount = 0;
     for (evidence, settle, limit, start, part) in [
         (
@@ -60,7 +63,7 @@ fn waiting_ends_when_time_cannot_help() {
         ),
         (charge(Class::Pending), 60, None, "12 wait", "not final"),
         (
-            found(5, vec![without_amount]),
+            lookup_with_charges(5, vec![without_amount]),
             60,
             Some(3_600),
             "12 wait",
@@ -96,7 +99,13 @@ fn waiting_ends_when_time_cannot_help() {
             "If nothing is found by",
         ),
         (unproven(), 60, None, "15 wait", "can miss a charge"),
-        (nothing(5), 60, Some(600), "15 wait", "A second look-up"),
+        (
+            empty_lookup(5),
+            60,
+            Some(600),
+            "15 wait",
+            "A second look-up",
+        ),
     ] {
         let step = step(evidence, settle, limit);
         assert!(
@@ -108,7 +117,11 @@ fn waiting_ends_when_time_cannot_help() {
 
 #[test]
 fn a_wait_for_a_refund_or_for_the_provider_says_when_to_escalate() {
-    let refunding = step(found(5, vec![hit("ch_1", Class::Refunding)]), 60, Some(600));
+    let refunding = step(
+        lookup_with_charges(5, vec![charge_of_sample_payment("ch_1", Class::Refunding)]),
+        60,
+        Some(600),
+    );
     assert!(
         refunding.starts_with("7 wait") && refunding.contains("more than 14 days ago"),
         "{refunding}"
@@ -117,7 +130,7 @@ fn a_wait_for_a_refund_or_for_the_provider_says_when_to_escalate() {
         why: "HTTP 503".to_owned(),
         retry_after_s: None,
     };
-    let unreachable = step(asked(5, outcome), 60, Some(600));
+    let unreachable = step(lookup_with_outcome(5, outcome), 60, Some(600));
     assert!(
         unreachable.starts_with("6 wait") && unreachable.contains("lasts for 15 minutes"),
         "{unreachable}"

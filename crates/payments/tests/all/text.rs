@@ -33,15 +33,15 @@ fn limits_combining_marks_and_gives_none_to_a_neighbour() {
 
 #[test]
 fn caps_what_is_too_long_and_says_so() {
-    let long = "x".repeat(LONGEST_VALUE + 7);
-    assert!(safe_value(&long).ends_with("x<+7 more>"));
-    assert_eq!(safe_value("short\u{7}"), "short␇");
+    let long = "x".repeat(MAX_DISPLAYED_VALUE_CHARS + 7);
+    assert!(safe_truncated_text(&long).ends_with("x<+7 more>"));
+    assert_eq!(safe_truncated_text("short\u{7}"), "short␇");
 }
 
 #[test]
 fn ascii_writes_out_the_rest() {
     assert_eq!(
-        safe_text_in("ü·\u{1b}\n", Charset::Ascii),
+        safe_text_for_charset("ü·\u{1b}\n", Charset::Ascii),
         "<00FC>-<ESC><NL>"
     );
 }
@@ -50,7 +50,7 @@ proptest! {
     #[test]
     fn nothing_active_or_invisible_survives(raw in "\\PC{0,40}|.{0,40}|[\\x00-\\x1f\\x7f-\\x9f\\u{200b}-\\u{202e}\\u{300}-\\u{310}a]{0,60}") {
         for charset in [Charset::Unicode, Charset::Ascii] {
-            let safe = safe_text_in(&raw, charset);
+            let safe = safe_text_for_charset(&raw, charset);
             let mut run = 0;
             for c in safe.chars() {
                 prop_assert!(!c.is_control(), "{c:?}");
@@ -58,7 +58,7 @@ proptest! {
                 run = if c.width() == Some(0) { run + 1 } else { 0 };
                 prop_assert!(run <= 4);
             }
-            let twice = safe_text_in(&safe, charset);
+            let twice = safe_text_for_charset(&safe, charset);
             prop_assert_eq!(twice.as_ref(), safe.as_ref(), "a second pass changes nothing");
         }
     }

@@ -19,7 +19,7 @@ fn every_mark_is_one_column_and_has_an_ascii_twin() {
         for mark in marks {
             assert_eq!(mark.width(), 1, "{mark}");
             let c = mark.chars().next().expect("a mark");
-            assert!(c.is_ascii() || ascii_of(c).is_some(), "{mark}");
+            assert!(c.is_ascii() || ascii_replacement(c).is_some(), "{mark}");
             assert!(set.charset == Charset::Unicode || mark.is_ascii());
         }
         assert_eq!(set.levels.len(), 8);

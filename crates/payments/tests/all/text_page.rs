@@ -1,22 +1,22 @@
 //! A page as plain text and as Markdown.
 
-use payments::text::page::Page;
+use payments::text::page::ExportDocument;
 
 #[test]
 fn a_page_is_written_both_ways_and_nothing_in_it_ends_its_place() {
     let hostile = "x | y\n# z <img>\u{202e}";
-    let mut page = Page::new("Paid twice");
-    page.fact("order", hostile);
-    page.list("Because", &["two charges".to_owned()]);
-    page.list("Not known", &[]);
-    page.table(
+    let mut page = ExportDocument::new("Paid twice");
+    page.add_labelled_value("order", hostile);
+    page.add_list("Because", &["two charges".to_owned()]);
+    page.add_list("Not known", &[]);
+    page.add_table(
         &["UTC", "what"],
         vec![
             vec!["09:00".to_owned(), hostile.to_owned()],
             vec!["9".to_owned(), "b".to_owned()],
         ],
     );
-    let plain = page.plain();
+    let plain = page.to_plain_text();
     assert!(
         plain.starts_with("Paid twice\n  order        x | y"),
         "{plain}"
@@ -25,7 +25,7 @@ fn a_page_is_written_both_ways_and_nothing_in_it_ends_its_place() {
         plain.contains("\nBecause\n  two charges\n") && plain.ends_with("\n  9      b\n"),
         "{plain}"
     );
-    let markdown = page.markdown();
+    let markdown = page.to_markdown();
     assert!(
         markdown.contains("\n## Because\n\n- two charges\n"),
         "{markdown}"

@@ -8,19 +8,41 @@ use unicode_width::UnicodeWidthStr as _;
 #[test]
 fn keeps_the_end_that_matters() {
     assert_eq!(
-        cut("ord-2026-7Q4K-91", 9, Keep::End, Charset::Unicode),
+        truncate_to_width(
+            "ord-2026-7Q4K-91",
+            9,
+            EndKeptOnTruncation::End,
+            Charset::Unicode
+        ),
         "…7Q4K-91".replace('…', "…-")
     );
     assert_eq!(
-        cut("provider answered late", 10, Keep::Start, Charset::Ascii),
+        truncate_to_width(
+            "provider answered late",
+            10,
+            EndKeptOnTruncation::Start,
+            Charset::Ascii
+        ),
         "provider ~"
     );
     assert_eq!(
-        fit("4", 3, Align::Right, Keep::Start, Charset::Unicode),
+        fit_to_width(
+            "4",
+            3,
+            Align::Right,
+            EndKeptOnTruncation::Start,
+            Charset::Unicode
+        ),
         "  4"
     );
     assert_eq!(
-        fit("漢字漢", 4, Align::Left, Keep::Start, Charset::Unicode),
+        fit_to_width(
+            "漢字漢",
+            4,
+            Align::Left,
+            EndKeptOnTruncation::Start,
+            Charset::Unicode
+        ),
         "漢… "
     );
 }
@@ -28,16 +50,16 @@ fn keeps_the_end_that_matters() {
 #[test]
 fn wraps_at_spaces_and_breaks_long_words() {
     assert_eq!(
-        wrap("one two three", 7, Charset::Unicode),
+        wrap_to_width("one two three", 7, Charset::Unicode),
         ["one two", "three"]
     );
     assert_eq!(
-        wrap("abcdefghij", 4, Charset::Unicode),
+        wrap_to_width("abcdefghij", 4, Charset::Unicode),
         ["abcd", "efgh", "ij"]
     );
-    assert_eq!(wrap("", 4, Charset::Unicode), [""]);
+    assert_eq!(wrap_to_width("", 4, Charset::Unicode), [""]);
     assert_eq!(
-        wrap("\u{20000}\u{abe3}", 2, Charset::Unicode),
+        wrap_to_width("\u{20000}\u{abe3}", 2, Charset::Unicode),
         ["\u{20000}", "\u{abe3}"],
         "wider than a line"
     );
@@ -47,11 +69,11 @@ proptest! {
     #[test]
     fn never_wider_than_asked(raw in ".{0,60}", width in 0usize..40) {
         for charset in [Charset::Unicode, Charset::Ascii] {
-            for keep in [Keep::Start, Keep::End] {
-                prop_assert!(cut(&raw, width, keep, charset).width() <= width);
-                prop_assert_eq!(fit(&raw, width, Align::Left, keep, charset).width(), width);
+            for keep in [EndKeptOnTruncation::Start, EndKeptOnTruncation::End] {
+                prop_assert!(truncate_to_width(&raw, width, keep, charset).width() <= width);
+                prop_assert_eq!(fit_to_width(&raw, width, Align::Left, keep, charset).width(), width);
             }
-            for line in wrap(&raw, width.max(2), charset) {
+            for line in wrap_to_width(&raw, width.max(2), charset) {
                 prop_assert!(line.width() <= width.max(2), "{line:?}");
             }
         }

@@ -1,17 +1,17 @@
 //! The product's own `next_step`, asked once for every situation the model can be in.
 
 use chrono::DateTime;
-use payments::evidence::{self, Absence, LookupOutcome, Observed, ObservedMoney};
+use payments::evidence::{self, Absence, ChargeAmounts, LookupOutcome, Observed};
 use payments::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
 };
 use payments::money::Money;
 use payments::payment::PaymentStatus;
-use payments::policy::{Policy, ProviderTerms};
+use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{self, RecordDetail, RecordStatus, RecoveryPoint};
 use payments::recovery::{Step, next_step};
-use payments::terms::{Finisher, HoldKind, OperationTerms};
+use payments::terms::{OperatorHoldKind, PaymentMappingDetails, ResumeExecutor};
 use payments::time::{Instant, Seconds};
 
 use super::fence::Fence;
@@ -19,7 +19,7 @@ use super::state::{KeyAge, LookUpResult, Point};
 
 /// The model's tick: longer than settle time, skew and gap, so that one of it is "long enough" for each.
 const TICK: u64 = 100;
-/// How many values [`Situation::quiet`] can have.
+/// How many values [`AssessedSnapshot::quiet`] can have.
 const QUIET: u8 = Fence::WorkerLife.longest_quiet() + 1;
 const OWN: [&str; 2] = ["ch_1", "ch_2"];
 
@@ -167,7 +167,7 @@ fn ask(fence: Fence, situation: Situation) -> Next {
         skew: Seconds(20),
         ..Policy::default()
     };
-    let terms = ProviderTerms {
+    let terms = ProviderGuarantees {
         key_retention: Some(Seconds(10_000)),
         settle: Seconds(50),
         escalate_after: None,
@@ -288,17 +288,17 @@ fn detail(fence: Fence, s: Situation) -> RecordDetail {
 }
 
 /// Returns what the mapping of a schema with this fence says about the operation.
-fn operation_terms(fence: Fence, lease_until: Instant) -> OperationTerms {
-    let mut terms = OperationTerms::default();
+fn operation_terms(fence: Fence, lease_until: Instant) -> PaymentMappingDetails {
+    let mut terms = PaymentMappingDetails::default();
     if fence == Fence::Attempt {
         return terms;
     }
     for finisher in [&mut terms.adopt, &mut terms.fail] {
-        if let Finisher::Function(writes) = finisher {
+        if let ResumeExecutor::Function(writes) = finisher {
             writes.raises_attempt = false;
         }
     }
-    terms.hold = HoldKind::Advisory {
+    terms.hold = OperatorHoldKind::Advisory {
         worker_lease: Some(lease_until),
     };
     terms.worker_life = (fence == Fence::WorkerLife).then_some(Seconds(TICK));
@@ -368,7 +368,7 @@ fn own(number: usize, class: evidence::Class) -> Observed {
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
         class,
         raw: class.as_str().to_lowercase(),
-        money: ObservedMoney {
+        money: ChargeAmounts {
             amount: 12_840,
             captured: Some(if class == evidence::Class::Succeeded {
                 12_840
@@ -385,8 +385,8 @@ fn own(number: usize, class: evidence::Class) -> Observed {
 }
 
 /// The other payment of the order: it paid.
-fn sibling() -> record::Sibling {
-    record::Sibling {
+fn sibling() -> record::SiblingPayment {
+    record::SiblingPayment {
         payment: PaymentId::new("pay_other"),
         status: PaymentStatus::Succeeded,
         money: Some(Money::new(12_840, "EUR")),

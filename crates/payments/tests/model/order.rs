@@ -6,10 +6,16 @@
 use payments::evidence::Class;
 use payments::ids::Version;
 use payments::payment::PaymentStatus;
-use payments::record::Sibling;
+use payments::record::SiblingPayment;
 use payments::recovery::{Step, next_step};
-use payments::samples::{ago, context, found, hit, now, paid, stuck, terms};
-use payments::terms::{ColumnWrite, Finisher, OrderEffect, OrderFacts, OrderStanding};
+use payments::samples::{
+    charge_of_sample_payment, lookup_with_charges, paid_sibling_payment, sample_now,
+    sample_operator_context, sample_provider_guarantees, seconds_before_sample_now,
+    stuck_record_detail,
+};
+use payments::terms::{
+    ColumnWriteOnResume, OrderRowState, OrderStatusCategory, ResumeEffectOnOrder, ResumeExecutor,
+};
 use payments::time::Seconds;
 use stateright::{Checker, Model, Property};
 
@@ -89,66 +95,72 @@ fn is_paid(order: Order) -> bool {
 fn plan(state: State) -> Option<Plan> {
     let write = |is_written| {
         if is_written {
-            ColumnWrite::Written
+            ColumnWriteOnResume::Written
         } else {
-            ColumnWrite::None
+            ColumnWriteOnResume::None
         }
     };
-    let mut detail = stuck();
-    let Finisher::Function(mut writes) = detail.terms.adopt else {
+    let mut detail = stuck_record_detail();
+    let ResumeExecutor::Function(mut writes) = detail.terms.adopt else {
         unreachable!("the sample is finished by the function");
     };
     writes.order = write(state.finish.writes_order);
     writes.expiry = write(state.finish.renews_expiry);
-    detail.terms.adopt = Finisher::Function(writes);
-    detail.terms.fail = Finisher::Function(writes);
+    detail.terms.adopt = ResumeExecutor::Function(writes);
+    detail.terms.fail = ResumeExecutor::Function(writes);
     detail.terms.rows.expires_at = Some(if state.is_expired {
-        ago(1)
+        seconds_before_sample_now(1)
     } else {
-        Seconds(60).after(now())
+        Seconds(60).after(sample_now())
     });
-    detail.terms.rows.order = Some(OrderFacts {
+    detail.terms.rows.order = Some(OrderRowState {
         standing: match state.order {
-            Order::Unpaid | Order::PaymentFailed => OrderStanding::Unpaid,
-            Order::Paid => OrderStanding::Paid,
-            Order::Shipped => OrderStanding::Later,
-            Order::Cancelled => OrderStanding::Cancelled,
+            Order::Unpaid | Order::PaymentFailed => OrderStatusCategory::Unpaid,
+            Order::Paid => OrderStatusCategory::Paid,
+            Order::Shipped => OrderStatusCategory::Later,
+            Order::Cancelled => OrderStatusCategory::Cancelled,
         },
         status: None,
         version: state.finish.writes_order.then(|| Version::new("1")),
         must_be_paid: true,
         has_other_payment: state.other != OtherCard::Unused,
     });
-    let sibling = paid("pay_other", "ch_other");
+    let sibling = paid_sibling_payment("pay_other", "ch_other");
     detail.siblings = match state.other {
         OtherCard::Unused => Vec::new(),
-        OtherCard::Pending => vec![Sibling {
+        OtherCard::Pending => vec![SiblingPayment {
             status: PaymentStatus::Pending,
             provider_ref: None,
             ..sibling
         }],
         OtherCard::Succeeded => vec![sibling],
     };
-    let (context, evidence) = (context(), [found(1, vec![hit("ch_1", state.charge)])]);
+    let (context, evidence) = (
+        sample_operator_context(),
+        [lookup_with_charges(
+            1,
+            vec![charge_of_sample_payment("ch_1", state.charge)],
+        )],
+    );
     let step = next_step(
         &detail,
         &evidence,
         &[],
-        &context.holder(),
+        &context.operator_as_lease_holder(),
         &context.policy,
-        &terms(),
-        now(),
+        &sample_provider_guarantees(),
+        sample_now(),
     )
     .step;
     let adopts = matches!(step, Step::Adopt { .. });
     let effect = if adopts {
-        OrderEffect::of_paid(&detail.terms, writes)
+        ResumeEffectOnOrder::for_marking_paid(&detail.terms, writes)
     } else {
-        OrderEffect::of_failed(&detail.terms, writes)
+        ResumeEffectOnOrder::for_marking_failed(&detail.terms, writes)
     };
     (adopts || matches!(step, Step::FinishAsFailed { .. })).then(|| Plan {
         adopts,
-        writes_order: effect.is_some_and(|effect| effect.version().is_some()),
+        writes_order: effect.is_some_and(|effect| effect.order_version_to_write().is_some()),
         has_order_changed: false,
     })
 }

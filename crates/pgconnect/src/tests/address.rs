@@ -1,10 +1,13 @@
 //! What an address may ask for, and that no error repeats a piece of a password.
 
-use crate::{Address, AddressError};
+use crate::{ConnectionStringError, PgConnectionSettings};
 use secrecy::SecretString;
 
-/// Reads an address in an environment of its own.
-fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressError> {
+/// Parses a connection string with only the given environment variables set.
+fn parse_address_with_env(
+    text: &str,
+    variables: &[(&str, &str)],
+) -> Result<PgConnectionSettings, ConnectionStringError> {
     let text = (!text.is_empty()).then(|| SecretString::from(text));
     let variable = |name: &str| {
         variables
@@ -12,11 +15,11 @@ fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressErr
             .find(|(known, _)| *known == name)
             .map(|(_, value)| (*value).to_owned())
     };
-    Address::read(text.as_ref(), &variable)
+    PgConnectionSettings::parse_with_environment(text.as_ref(), &variable)
 }
 
 #[test]
-fn what_cannot_be_done_is_refused_and_never_left_out_in_silence() {
+fn unsupported_settings_are_rejected() {
     for (text, says) in [
         ("channel_binding=require sslmode=disable", "verify-full"),
         ("channel_binding=yes", "disable, prefer, require"),
@@ -28,17 +31,17 @@ fn what_cannot_be_done_is_refused_and_never_left_out_in_silence() {
         ("options=-d5", "name=value"),
         ("connect_timeout=soon", "seconds"),
     ] {
-        let why = read_in(text, &[]).unwrap_err().to_string();
+        let why = parse_address_with_env(text, &[]).unwrap_err().to_string();
         assert!(why.contains(says), "{text}: {why}");
     }
     assert!(
-        read_in("", &[("PGREQUIREAUTH", "scram-sha-256")])
+        parse_address_with_env("", &[("PGREQUIREAUTH", "scram-sha-256")])
             .unwrap_err()
             .to_string()
             .contains("PGREQUIREAUTH")
     );
     assert!(
-        read_in(
+        parse_address_with_env(
             "channel_binding=prefer keepalives=1 application_name=x",
             &[]
         )
@@ -47,7 +50,7 @@ fn what_cannot_be_done_is_refused_and_never_left_out_in_silence() {
 }
 
 #[test]
-fn a_password_never_comes_back_in_an_error() {
+fn errors_never_contain_the_password() {
     for text in [
         "postgres://me:pa/hunter2@host/db",
         "postgres://me:100%hunter2@host/db",
@@ -60,7 +63,7 @@ fn a_password_never_comes_back_in_an_error() {
         "user=me password=a hunter2=b",
         "mysql://me:hunter2@host/db",
     ] {
-        let why = read_in(text, &[]).unwrap_err();
+        let why = parse_address_with_env(text, &[]).unwrap_err();
         assert!(
             !format!("{why} {why:?}").contains("hunter2") && why.to_string().len() > 20,
             "{text}: {why}"

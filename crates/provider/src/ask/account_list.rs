@@ -10,41 +10,46 @@ use tokio::sync::Mutex;
 use payments::evidence::LookupStep;
 use payments::ids::ProviderRef;
 
-use super::super::adapter::{NoSuchObject, Paging};
-use super::super::json::{Json, Pointer};
-use super::super::object::{FollowUp, Topic};
-use super::super::page::{self, Page, target_with_cursor};
-use super::together::Key;
-use super::{Asking, Expectation};
+use super::super::adapter::{NotFoundPattern, Paging};
+use super::super::json::{Json, JsonPointer};
+use super::super::object::{RefundOrDisputeLookUp, RefundsOrDisputes};
+use super::super::page::{self, ParsedChargePage, request_path_with_cursor};
+use super::together::ListCacheKey;
+use super::{LookUpRunner, ProviderRequestOptions};
 
 /// The most pages that are read, because an operator is waiting for the result.
-pub const MOST_PAGES: usize = 10;
+pub const MAX_REFUND_OR_DISPUTE_LIST_PAGES: usize = 10;
 
-pub(super) type AccountLists = Mutex<BTreeMap<Key, Arc<AccountList>>>;
+pub(super) type RefundOrDisputeListCache =
+    Mutex<BTreeMap<ListCacheKey, Arc<AccountRefundOrDisputeList>>>;
 
-/// The request for a list, and how to read its responses.
-pub(super) struct AccountRequest<'r> {
+/// The request for all refunds or disputes of a provider account, and how to read its responses.
+pub(super) struct RefundOrDisputeListRequest<'r> {
     pub target: &'r str,
-    pub items: &'r Pointer,
+    pub items: &'r JsonPointer,
     pub paging: &'r Paging,
-    pub empty: &'r [NoSuchObject],
+    pub empty: &'r [NotFoundPattern],
 }
 
 #[derive(Debug, Default)]
-pub(super) struct AccountList {
+pub(super) struct AccountRefundOrDisputeList {
     pub items: Vec<Json>,
-    /// Why entries may be missing.
+    /// The reason why the list may lack some refunds or disputes.
     gap: Option<String>,
     steps: Vec<LookupStep>,
 }
 
-impl AccountList {
-    /// Returns the entries of one charge, or the reason why they are not known.
-    pub fn entries_of(&self, id: &ProviderRef, follow_up: &FollowUp) -> Result<Vec<Json>, String> {
+impl AccountRefundOrDisputeList {
+    /// Returns the refunds or disputes of one charge, or the reason why they are not known.
+    pub fn refunds_or_disputes_of_charge(
+        &self,
+        id: &ProviderRef,
+        follow_up: &RefundOrDisputeLookUp,
+    ) -> Result<Vec<Json>, String> {
         let mut gap = self.gap.clone();
         let mut own = Vec::new();
         for item in &self.items {
-            match follow_up.charge_of(item) {
+            match follow_up.charge_id_of_refund_or_dispute(item) {
                 Some(charge) if charge == id.as_str() => own.push(item.clone()),
                 Some(_) => {}
                 None => gap = Some("an entry of the list names no charge".to_owned()),
@@ -53,26 +58,30 @@ impl AccountList {
         // One dispute that was not won shows that a charge is disputed, but a sum of refunds needs
         // all of them.
         let is_won = |entry: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(entry));
-        let is_enough = follow_up.topic == Topic::Disputes && !own.iter().all(is_won);
+        let is_enough = follow_up.topic == RefundsOrDisputes::Disputes && !own.iter().all(is_won);
         gap.filter(|_| !is_enough).map_or(Ok(own), Err)
     }
 }
 
-impl Asking<'_> {
-    /// Returns the list, and adds its requests to `steps` unless they are there already.
-    pub(super) async fn account_list(
+impl LookUpRunner<'_> {
+    /// Returns the account's list of refunds or disputes, and adds its requests to `steps` unless they are there
+    /// already.
+    pub(super) async fn cached_account_refunds_or_disputes(
         &self,
-        request: &AccountRequest<'_>,
+        request: &RefundOrDisputeListRequest<'_>,
         steps: &mut Vec<LookupStep>,
-    ) -> Arc<AccountList> {
+    ) -> Arc<AccountRefundOrDisputeList> {
         let key = (self.account.clone(), request.target.to_owned());
         // The lock is held during the requests, so that parallel look-ups wait for them.
         let mut lists = self.account_lists.lock().await;
         let list = if let Some(known) = lists.get(&key) {
             Arc::clone(known)
         } else {
-            let mut list = AccountList::default();
-            list.gap = self.read_account_list(request, &mut list).await.err();
+            let mut list = AccountRefundOrDisputeList::default();
+            list.gap = self
+                .fetch_account_refunds_or_disputes(request, &mut list)
+                .await
+                .err();
             Arc::clone(lists.entry(key).or_insert(Arc::new(list)))
         };
         if !list.steps.first().is_some_and(|one| steps.contains(one)) {
@@ -81,32 +90,38 @@ impl Asking<'_> {
         list
     }
 
-    async fn read_account_list(
+    async fn fetch_account_refunds_or_disputes(
         &self,
-        request: &AccountRequest<'_>,
-        list: &mut AccountList,
+        request: &RefundOrDisputeListRequest<'_>,
+        list: &mut AccountRefundOrDisputeList,
     ) -> Result<(), String> {
-        let expected = Expectation {
+        let expected = ProviderRequestOptions {
             absent: request.empty,
-            ..Expectation::default()
+            ..ProviderRequestOptions::default()
         };
         let mut cursor: Option<String> = None;
-        for _ in 0..MOST_PAGES {
+        for _ in 0..MAX_REFUND_OR_DISPUTE_LIST_PAGES {
             let target = match &cursor {
-                Some(cursor) => target_with_cursor(request.target, request.paging, cursor),
+                Some(cursor) => request_path_with_cursor(request.target, request.paging, cursor),
                 None => request.target.to_owned(),
             };
-            let response = self.follow_up_request(expected, &target, &mut list.steps);
+            let response = self.send_follow_up_request(expected, &target, &mut list.steps);
             let Some(json) = response.await? else {
                 return Ok(());
             };
-            let items = page::list(&json, request.items)?;
+            let items = page::json_list_at(&json, request.items)?;
             list.items.extend_from_slice(items);
-            cursor = Page::of_length(items.len()).next(&json, request.paging, cursor.as_ref())?;
+            cursor = ParsedChargePage::from_item_count(items.len()).next(
+                &json,
+                request.paging,
+                cursor.as_ref(),
+            )?;
             if cursor.is_none() {
                 return Ok(());
             }
         }
-        Err(format!("the list has more than {MOST_PAGES} pages"))
+        Err(format!(
+            "the list has more than {MAX_REFUND_OR_DISPUTE_LIST_PAGES} pages"
+        ))
     }
 }

@@ -4,38 +4,43 @@
 
 use payments::evidence::{Class, LookupStep};
 
-use super::super::adapter::Confirms;
-use super::super::object::ObjectRole;
+use super::super::adapter::DeclinedIntentConfirmer;
+use super::super::object::ProviderObjectRole;
 use super::super::read::Charge;
-use super::Asking;
+use super::LookUpRunner;
 
-/// The status of an intent after a decline. One that waits for 3-D Secure has another.
-const AFTER_DECLINE: &str = "requires_payment_method";
+/// The status of a Stripe payment intent after a decline. An intent that waits for 3-D Secure has a different status.
+const STATUS_AFTER_DECLINE: &str = "requires_payment_method";
 
-impl Asking<'_> {
+impl LookUpRunner<'_> {
     /// Makes a declined intent failed, unless a Checkout Session or an invoice can still confirm
     /// it. It also stays open if its sessions cannot be read.
-    pub(super) async fn with_final_decline(
+    pub(super) async fn mark_final_decline_failed(
         &mut self,
         mut charge: Charge,
         steps: &mut Vec<LookupStep>,
     ) -> Charge {
         let adapter = self.adapter;
         let is_wrapped = adapter.objects.iter().any(|object| {
-            object.role == ObjectRole::Wrapper && charge.refs.iter().any(|id| object.claims(id))
+            object.role == ProviderObjectRole::Wrapper
+                && charge.refs.iter().any(|id| object.matches_id_prefix(id))
         });
         let reason = charge
             .whole
             .as_ref()
             .ok()
-            .filter(|hit| hit.class == Class::Open && hit.raw == AFTER_DECLINE);
+            .filter(|hit| hit.class == Class::Open && hit.raw == STATUS_AFTER_DECLINE);
         let reason = reason.and_then(|hit| hit.details.declined_because.clone());
-        let Some(reason) = reason.filter(|_| adapter.confirms == Confirms::Server && !is_wrapped)
+        let Some(reason) =
+            reason.filter(|_| adapter.confirms == DeclinedIntentConfirmer::Server && !is_wrapped)
         else {
             return charge;
         };
         for object in adapter.objects.iter().filter(|one| one.of_charge.is_some()) {
-            if !matches!(self.wrapper_of(&charge, object, steps).await, Ok(None)) {
+            if !matches!(
+                self.fetch_wrapper_of_charge(&charge, object, steps).await,
+                Ok(None)
+            ) {
                 return charge;
             }
         }

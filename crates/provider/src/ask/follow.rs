@@ -3,35 +3,44 @@
 use payments::evidence::{Class, DisputeState, LookupStep};
 use payments::ids::ProviderRef;
 
-use super::super::adapter::{LookUp, Shape};
+use super::super::adapter::{LookUp, LookUpResponseShape};
 use super::super::json::Json;
-use super::super::object::{DISPUTE, ObjectKind, ObjectRole, RelatedList};
-use super::super::page::Page;
+use super::super::object::{
+    DISPUTE_OBJECT_NAME, ProviderObjectKind, ProviderObjectRole, RelatedObjectsRequest,
+};
+use super::super::page::ParsedChargePage;
 use super::super::read::{self, Charge};
-use super::super::template::{Id, Template, Values};
-use super::{Asking, Completeness, Expectation, no_response};
+use super::super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
+use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
 
-/// The longest chain is a Checkout Session, its invoice, that invoice's charge and its payment intent.
-const MOST_HOPS: usize = 3;
+/// The most references that are followed from one object. The longest chain is a Checkout Session, its invoice, that
+/// invoice's charge and its payment intent.
+const MAX_REFERENCE_HOPS: usize = 3;
 
-impl Asking<'_> {
+impl LookUpRunner<'_> {
     /// Reads one object by its id. `None`: the provider says that there is no such object.
-    pub async fn by_id(
+    pub async fn fetch_object_by_provider_id(
         &self,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Completeness> {
-        let mut outcome = Err(no_response("this provider has no look-up by charge id"));
-        if self.adapter.unsupported_id(id).is_some() {
+    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        let mut outcome = Err(no_response_outcome(
+            "this provider has no look-up by charge id",
+        ));
+        if self.adapter.explain_unsupported_id(id).is_some() {
             outcome = Ok(None);
         }
         for look_up in &self.adapter.look_ups {
-            if look_up.matched != Some(Id::ProviderRef) || !self.adapter.sends(look_up, Some(id)) {
+            if look_up.matched != Some(LookUpIdKind::ProviderRef)
+                || !self.adapter.should_send_look_up(look_up, Some(id))
+            {
                 continue;
             }
-            match self.by_id_with(look_up, id, steps).await {
+            match self.fetch_by_id_using_look_up(look_up, id, steps).await {
                 Ok(None) => outcome = Ok(None),
-                Err(unfit @ (Completeness::NotAsked(_) | Completeness::Unsupported(_))) => {
+                Err(
+                    unfit @ (LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)),
+                ) => {
                     outcome = outcome.or(Err(unfit));
                 }
                 found => return found,
@@ -40,82 +49,85 @@ impl Asking<'_> {
         outcome
     }
 
-    async fn by_id_with(
+    async fn fetch_by_id_using_look_up(
         &self,
         look_up: &LookUp,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Completeness> {
-        let target = target(&look_up.path, id, look_up.values)?;
-        let Some(json) = self.request(look_up.into(), &target, steps).await? else {
+    ) -> Result<Option<Charge>, LookUpCompleteness> {
+        let target = request_path_for_provider_id(&look_up.path, id, look_up.values)?;
+        let Some(json) = self.send_request(look_up.into(), &target, steps).await? else {
             return Ok(None);
         };
         let mut charges = match &look_up.shape {
-            Shape::One => {
-                let object = self.adapter.object(&look_up.object);
-                let item = look_up.item_of(&json).map_err(no_response)?;
-                vec![read::charge(self.adapter, object, item)]
+            LookUpResponseShape::One => {
+                let object = self.adapter.object_kind_by_name(&look_up.object);
+                let item = look_up
+                    .charge_in_response(&json)
+                    .map_err(no_response_outcome)?;
+                vec![read::parse_charge(self.adapter, object, item)]
             }
-            Shape::List { .. } => {
-                let page = Page::read(self.adapter, look_up, &json, None);
-                page.map_err(no_response)?.charges
+            LookUpResponseShape::List { .. } => {
+                let page = ParsedChargePage::from_response(self.adapter, look_up, &json, None);
+                page.map_err(no_response_outcome)?.charges
             }
         };
         let is_empty = charges.is_empty();
         charges.retain(|charge| charge.refs.contains(id));
         // If several attempts share the id, use the one that moved money.
-        charges.sort_by_key(|charge| charge.class.moved_money());
+        charges.sort_by_key(|charge| charge.class.has_ever_moved_money());
         match charges.pop() {
-            None if !is_empty => Err(no_response(
+            None if !is_empty => Err(no_response_outcome(
                 "the provider returned another charge than the requested one",
             )),
             found => Ok(found),
         }
     }
 
-    /// Replaces an object by the one that it refers to, keeping its ids and links.
-    pub async fn follow(
+    /// Replaces a provider object by the object that it refers to, keeping the first one's ids and its links to our
+    /// payment.
+    pub async fn resolve_referenced_object(
         &mut self,
         mut charge: Charge,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Charge, Completeness> {
-        for _ in 0..MOST_HOPS {
-            let Some(id) = charge.refers_to().cloned() else {
+    ) -> Result<Charge, LookUpCompleteness> {
+        for _ in 0..MAX_REFERENCE_HOPS {
+            let Some(id) = charge.referenced_object_id().cloned() else {
                 break;
             };
             let next = match self.known.get(&id) {
                 Some(known) => Ok(Some(known.clone())),
-                None => self.by_id(&id, steps).await,
+                None => self.fetch_object_by_provider_id(&id, steps).await,
             };
-            charge = match (next, self.adapter.object(&charge.object).role) {
+            charge = match (next, self.adapter.object_kind_by_name(&charge.object).role) {
                 (Ok(Some(next)), _) => {
                     self.known.insert(id, next.clone());
-                    next.joined_with(&charge)
+                    next.merge_provider_and_merchant_ids(&charge)
                 }
                 // A charge that was found is not lost because its payment intent could not be read.
-                (Ok(None) | Err(_), ObjectRole::Charge) => break,
-                (Ok(None), ObjectRole::Wrapper) => {
-                    return Err(no_response(format!(
+                (Ok(None) | Err(_), ProviderObjectRole::Charge) => break,
+                (Ok(None), ProviderObjectRole::Wrapper) => {
+                    return Err(no_response_outcome(format!(
                         "the response refers to {id}, which the provider does not know"
                     )));
                 }
-                (Err(rest), ObjectRole::Wrapper) => return Err(rest),
+                (Err(rest), ProviderObjectRole::Wrapper) => return Err(rest),
             };
         }
         Ok(charge)
     }
 
     /// Asks for the wrapper of one kind that refers to a charge, such as its Checkout Session.
-    pub async fn wrapper_of(
+    pub async fn fetch_wrapper_of_charge(
         &mut self,
         charge: &Charge,
-        object: &ObjectKind,
+        object: &ProviderObjectKind,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Completeness> {
+    ) -> Result<Option<Charge>, LookUpCompleteness> {
         let (Some(list), Some(id)) = (&object.of_charge, charge.refs.first()) else {
             return Ok(None);
         };
-        if !self.adapter.object_of(id).name.is_empty() {
+        if !self.adapter.object_kind_for_id(id).name.is_empty() {
             // Wrappers refer to the main object only.
             return Ok(None);
         }
@@ -123,26 +135,33 @@ impl Asking<'_> {
         if let Some(known) = self.wrappers.get(&key) {
             return Ok(known.clone());
         }
-        let wrapper = self.related(list, object, id, steps).await?.pop();
+        let wrapper = self
+            .fetch_related_objects(list, object, id, steps)
+            .await?
+            .pop();
         self.wrappers.insert(key, wrapper.clone());
         Ok(wrapper)
     }
 
-    /// Sends a charge's follow-up, and asks how the disputes of a disputed charge ended. If that
-    /// fails, the charge stays disputed.
-    pub async fn with_disputes(&self, charge: Charge, steps: &mut Vec<LookupStep>) -> Charge {
-        let mut charge = self.with_follow_up(charge, steps).await;
-        let list = self.adapter.object(&charge.object).disputes.as_ref();
+    /// Sends the extra request for a charge's refunds or disputes, and asks how the disputes of a disputed charge
+    /// ended. If that fails, the charge stays disputed.
+    pub async fn add_dispute_outcome(&self, charge: Charge, steps: &mut Vec<LookupStep>) -> Charge {
+        let mut charge = self.add_refunds_or_disputes_to_charge(charge, steps).await;
+        let list = self
+            .adapter
+            .object_kind_by_name(&charge.object)
+            .disputes
+            .as_ref();
         let asked = list.zip(charge.own_id.clone());
         let Some((list, id)) = asked.filter(|_| charge.class == Class::Disputed) else {
             return charge;
         };
-        let object = self.adapter.object(DISPUTE);
-        let disputes = self.related(list, object, &id, steps).await;
+        let object = self.adapter.object_kind_by_name(DISPUTE_OBJECT_NAME);
+        let disputes = self.fetch_related_objects(list, object, &id, steps).await;
         let classes: Vec<Class> = disputes.iter().flatten().map(|one| one.class).collect();
         let is_closed = |class: &Class| matches!(class, Class::Succeeded | Class::ChargedBack);
         if !classes.is_empty() && classes.iter().all(is_closed) {
-            charge.close_dispute(if classes.contains(&Class::ChargedBack) {
+            charge.set_dispute_state(if classes.contains(&Class::ChargedBack) {
                 DisputeState::Lost
             } else {
                 DisputeState::Won
@@ -151,44 +170,47 @@ impl Asking<'_> {
         charge
     }
 
-    /// The objects of a related list that really refer to `id`.
-    async fn related(
+    /// Fetches a list of related provider objects, and keeps only those that really refer to `id`.
+    async fn fetch_related_objects(
         &self,
-        list: &RelatedList,
-        object: &ObjectKind,
+        list: &RelatedObjectsRequest,
+        object: &ProviderObjectKind,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Vec<Charge>, Completeness> {
-        let target = target(&list.path, id, Values::Any)?;
-        let json = self.request(Expectation::default(), &target, steps).await?;
-        let items = json.as_ref().and_then(|json| json.at(&list.items));
-        let mut found = self.items(object, items)?;
+    ) -> Result<Vec<Charge>, LookUpCompleteness> {
+        let target = request_path_for_provider_id(&list.path, id, AllowedIdCharacters::Any)?;
+        let json = self
+            .send_request(ProviderRequestOptions::default(), &target, steps)
+            .await?;
+        let items = json.as_ref().and_then(|json| json.value_at(&list.items));
+        let mut found = self.parse_list_items(object, items)?;
         found.retain(|one| one.refs.contains(id));
         Ok(found)
     }
 
-    pub(super) fn items(
+    pub(super) fn parse_list_items(
         &self,
-        object: &ObjectKind,
+        object: &ProviderObjectKind,
         list: Option<&Json>,
-    ) -> Result<Vec<Charge>, Completeness> {
+    ) -> Result<Vec<Charge>, LookUpCompleteness> {
         let Some(Json::List(items)) = list else {
-            return Err(no_response(
+            return Err(no_response_outcome(
                 "the response has no list where the adapter expects one",
             ));
         };
         Ok(items
             .iter()
-            .map(|item| read::charge(self.adapter, object, item))
+            .map(|item| read::parse_charge(self.adapter, object, item))
             .collect())
     }
 }
 
-pub(super) fn target(
-    path: &Template,
+pub(super) fn request_path_for_provider_id(
+    path: &RequestPathTemplate,
     id: &ProviderRef,
-    values: Values,
-) -> Result<String, Completeness> {
-    let ids = |wanted| (wanted == Id::ProviderRef).then(|| id.as_str().to_owned());
-    path.fill(ids, None, values).map_err(Completeness::NotAsked)
+    values: AllowedIdCharacters,
+) -> Result<String, LookUpCompleteness> {
+    let ids = |wanted| (wanted == LookUpIdKind::ProviderRef).then(|| id.as_str().to_owned());
+    path.fill_placeholders(ids, None, values)
+        .map_err(LookUpCompleteness::NotAsked)
 }

@@ -6,38 +6,40 @@ use payments::ids::ProviderRef;
 use payments::query::Query;
 
 use super::super::json::Json;
-use super::super::object::{Extent, FollowUp, Topic};
+use super::super::object::{RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes};
 use super::super::page;
 use super::super::read::{self, Charge};
-use super::account_list::AccountRequest;
-use super::follow::target;
-use super::{Asking, Completeness, Expectation, no_response};
-use crate::template::Values;
+use super::account_list::RefundOrDisputeListRequest;
+use super::follow::request_path_for_provider_id;
+use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
+use crate::template::AllowedIdCharacters;
 
-/// The JSON field under which the follow-up's list is added to the charge, so that the adapter's
-/// fields and states can refer to it.
-const FOLLOW_UP: &str = "follow_up";
+/// The JSON field under which separately fetched refunds or disputes are added to a charge, so that the adapter's
+/// fields and states can refer to them.
+const FOLLOW_UP_JSON_FIELD: &str = "follow_up";
 
 /// After this many requests of one look-up, the charges of other customers are no longer read.
-const MOST_REQUESTS_FOR_OTHERS: usize = 30;
+const UNRELATED_CHARGE_REQUEST_LIMIT: usize = 30;
 
-impl Asking<'_> {
-    /// Replaces an abridged item by the whole object. One without an id of ours can never decide a
+impl LookUpRunner<'_> {
+    /// Replaces an abridged list item by the full object. An item that carries none of our ids can never decide a
     /// payment, so it is read only to learn an id that another row may store.
-    pub(super) async fn reread(
+    pub(super) async fn fetch_full_object(
         &self,
         listed: Charge,
         query: &Query,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Charge, Completeness> {
+    ) -> Result<Charge, LookUpCompleteness> {
         let Some(id) = &listed.own_id else {
             return Ok(listed);
         };
         let whole = match self.known.values().find(|one| one.refs.contains(id)) {
             Some(known) => Some(known.clone()),
-            None if listed.carries_an_id_of(query) => self.by_id(id, steps).await?,
-            None if self.may_be_stored_by_another_id(&listed, query, steps) => {
-                let Ok(Some(whole)) = self.by_id(id, steps).await else {
+            None if listed.has_any_id_of_payment(query) => {
+                self.fetch_object_by_provider_id(id, steps).await?
+            }
+            None if self.needs_full_object_for_matching(&listed, query, steps) => {
+                let Ok(Some(whole)) = self.fetch_object_by_provider_id(id, steps).await else {
                     return Ok(listed);
                 };
                 Some(whole)
@@ -45,16 +47,19 @@ impl Asking<'_> {
             None => return Ok(listed),
         };
         let unknown = || {
-            no_response(format!(
+            no_response_outcome(format!(
                 "the provider lists {id}, but does not know that id"
             ))
         };
-        Ok(whole.ok_or_else(unknown)?.joined_with(&listed))
+        Ok(whole
+            .ok_or_else(unknown)?
+            .merge_provider_and_merchant_ids(&listed))
     }
 
-    /// Whether only the whole object can show whose a listed item is: the shop has no links, and stores
-    /// the ids of main objects, which the list lacks. PayPal lists captures and not orders.
-    fn may_be_stored_by_another_id(
+    /// Whether only the full object can show which payment a listed item belongs to. That is so if the shop has no
+    /// links and stores the ids of main objects, which the list lacks. For example, PayPal lists captures and not
+    /// orders.
+    fn needs_full_object_for_matching(
         &self,
         listed: &Charge,
         query: &Query,
@@ -64,54 +69,62 @@ impl Asking<'_> {
             && !listed.object.is_empty()
             && self.adapter.links.is_empty()
             && self.adapter.used_objects.is_empty()
-            && steps.len() < MOST_REQUESTS_FOR_OTHERS
+            && steps.len() < UNRELATED_CHARGE_REQUEST_LIMIT
     }
 
-    /// Sends the follow-up request of a successful charge, and reads the charge again with its result.
-    pub(super) async fn with_follow_up(
+    /// Fetches the refunds or disputes of a successful charge, and parses the charge again with them added.
+    pub(super) async fn add_refunds_or_disputes_to_charge(
         &self,
         mut charge: Charge,
         steps: &mut Vec<LookupStep>,
     ) -> Charge {
-        let object = self.adapter.object(&charge.object);
+        let object = self.adapter.object_kind_by_name(&charge.object);
         let source = charge.source.take();
         let source = source.filter(|_| charge.class == Class::Succeeded);
         let Some((follow_up, json)) = object.follow_up.as_ref().zip(source) else {
             return charge;
         };
-        let named = follow_up.id.as_ref().and_then(|at| json.at(at)?.scalar());
+        let named = follow_up
+            .id
+            .as_ref()
+            .and_then(|at| json.value_at(at)?.scalar_text());
         let id = named.map(ProviderRef::new).or(charge.own_id.clone());
-        let why = match self.follow_up_list(follow_up, id, steps).await {
+        let why = match self
+            .fetch_charge_refunds_or_disputes(follow_up, id, steps)
+            .await
+        {
             Ok(entries) => {
-                let entries = self.whole_entries(follow_up, entries, steps).await;
+                let entries = self
+                    .fetch_full_refunds_or_disputes(follow_up, entries, steps)
+                    .await;
                 let dispute = dispute_state(follow_up, &entries);
-                let json = json.with_member(FOLLOW_UP, Json::List(entries));
-                let mut whole = read::charge(self.adapter, object, &json);
+                let json = json.with_object_member(FOLLOW_UP_JSON_FIELD, Json::List(entries));
+                let mut whole = read::parse_charge(self.adapter, object, &json);
                 whole.source = None;
                 if let Some(state) = dispute {
-                    whole.close_dispute(state);
+                    whole.set_dispute_state(state);
                 }
-                return whole.joined_with(&charge);
+                return whole.merge_provider_and_merchant_ids(&charge);
             }
             Err(why) => why,
         };
         match (follow_up.topic, &mut charge.whole) {
-            (Topic::Refunds, whole) => {
+            (RefundsOrDisputes::Refunds, whole) => {
                 *whole = Err(format!("the charge's refunds could not be read ({why})"));
             }
-            (Topic::Disputes, Ok(whole)) => whole.details.caveats.push(format!(
+            (RefundsOrDisputes::Disputes, Ok(whole)) => whole.details.caveats.push(format!(
                 "The disputes of {} could not be read ({why}).",
                 whole.provider_ref
             )),
-            (Topic::Disputes, Err(_)) => {}
+            (RefundsOrDisputes::Disputes, Err(_)) => {}
         }
         charge
     }
 
-    /// Replaces each short entry by its whole object, as far as those can be read.
-    async fn whole_entries(
+    /// Replaces each abridged refund or dispute by its full object, where that can be fetched.
+    async fn fetch_full_refunds_or_disputes(
         &self,
-        follow_up: &FollowUp,
+        follow_up: &RefundOrDisputeLookUp,
         mut entries: Vec<Json>,
         steps: &mut Vec<LookupStep>,
     ) -> Vec<Json> {
@@ -119,11 +132,19 @@ impl Asking<'_> {
             return entries;
         };
         for entry in &mut entries {
-            let id = entry.at(&request.id).and_then(Json::scalar);
-            let path = id.map(|id| target(&request.path, &ProviderRef::new(id), Values::Any));
+            let id = entry.value_at(&request.id).and_then(Json::scalar_text);
+            let path = id.map(|id| {
+                request_path_for_provider_id(
+                    &request.path,
+                    &ProviderRef::new(id),
+                    AllowedIdCharacters::Any,
+                )
+            });
             if let Some(Ok(path)) = path
-                && let Ok(Some(whole)) = self.request(Expectation::default(), &path, steps).await
-                && whole.at(&request.id) == entry.at(&request.id)
+                && let Ok(Some(whole)) = self
+                    .send_request(ProviderRequestOptions::default(), &path, steps)
+                    .await
+                && whole.value_at(&request.id) == entry.value_at(&request.id)
             {
                 *entry = whole;
             }
@@ -131,60 +152,65 @@ impl Asking<'_> {
         entries
     }
 
-    async fn follow_up_list(
+    async fn fetch_charge_refunds_or_disputes(
         &self,
-        follow_up: &FollowUp,
+        follow_up: &RefundOrDisputeLookUp,
         id: Option<ProviderRef>,
         steps: &mut Vec<LookupStep>,
     ) -> Result<Vec<Json>, String> {
-        const NO_ID: &str = "the charge has no id that the request can carry";
-        let id = id.ok_or(NO_ID)?;
-        let target = target(&follow_up.path, &id, Values::Any).map_err(|_| NO_ID)?;
+        const MISSING_ID_MESSAGE: &str = "the charge has no id that the request can carry";
+        let id = id.ok_or(MISSING_ID_MESSAGE)?;
+        let target = request_path_for_provider_id(&follow_up.path, &id, AllowedIdCharacters::Any)
+            .map_err(|_| MISSING_ID_MESSAGE)?;
         match &follow_up.extent {
-            Extent::Charge { more } => {
-                let response = self.follow_up_request(Expectation::default(), &target, steps);
+            RefundOrDisputeListScope::Charge { more } => {
+                let response =
+                    self.send_follow_up_request(ProviderRequestOptions::default(), &target, steps);
                 let json = response.await?.unwrap_or(Json::Null);
-                let items = page::list(&json, &follow_up.items)?;
+                let items = page::json_list_at(&json, &follow_up.items)?;
                 if let Some(more) = more
-                    && json.at(more) != Some(&Json::Truth(false))
+                    && json.value_at(more) != Some(&Json::Truth(false))
                 {
                     return Err("the list may have more than one page".to_owned());
                 }
-                let is_foreign = |item| follow_up.charge_of(item) != Some(id.as_str());
+                let is_foreign =
+                    |item| follow_up.charge_id_of_refund_or_dispute(item) != Some(id.as_str());
                 if follow_up.refers_to.is_some() && items.iter().any(is_foreign) {
                     return Err("the list has entries of other charges".to_owned());
                 }
                 Ok(items.to_vec())
             }
-            Extent::Account { paging, empty } => {
-                let request = AccountRequest {
+            RefundOrDisputeListScope::Account { paging, empty } => {
+                let request = RefundOrDisputeListRequest {
                     target: &target,
                     items: &follow_up.items,
                     paging,
                     empty,
                 };
-                let list = self.account_list(&request, steps).await;
-                list.entries_of(&id, follow_up)
+                let list = self
+                    .cached_account_refunds_or_disputes(&request, steps)
+                    .await;
+                list.refunds_or_disputes_of_charge(&id, follow_up)
             }
         }
     }
 
-    pub(super) async fn follow_up_request(
+    pub(super) async fn send_follow_up_request(
         &self,
-        expected: Expectation<'_>,
+        expected: ProviderRequestOptions<'_>,
         target: &str,
         steps: &mut Vec<LookupStep>,
     ) -> Result<Option<Json>, String> {
-        match self.request(expected, target, steps).await {
+        match self.send_request(expected, target, steps).await {
             Ok(json) => Ok(json),
-            Err(Completeness::NoResponse { why, .. }) => Err(why),
+            Err(LookUpCompleteness::NoResponse { why, .. }) => Err(why),
             Err(_) => Err("the provider gave no usable response".to_owned()),
         }
     }
 }
 
 /// Returns the state of a charge's disputes, if it has any and the adapter says how they end.
-fn dispute_state(follow_up: &FollowUp, disputes: &[Json]) -> Option<DisputeState> {
+fn dispute_state(follow_up: &RefundOrDisputeLookUp, disputes: &[Json]) -> Option<DisputeState> {
     if disputes.is_empty() || (follow_up.won.is_none() && follow_up.lost.is_none()) {
         return None;
     }

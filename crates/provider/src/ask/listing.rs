@@ -4,30 +4,31 @@ use std::collections::BTreeSet;
 
 use payments::evidence::{Class, LookupStep, Observed};
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::links::LinkFields;
+use payments::links::ChargeMetadataFields;
 use payments::query::Window;
 use payments::time::{Instant, Seconds};
 
-use super::super::adapter::{Detail, LookUp, Support};
+use super::super::adapter::{FilterSupport, ListedChargeDetail, LookUp};
 use super::super::checkout;
-use super::super::object::ObjectKind;
+use super::super::object::ProviderObjectKind;
 use super::super::read::Charge;
 use super::parts::split_period;
-use super::{Asking, Completeness};
+use super::{LookUpCompleteness, LookUpRunner};
 
-/// The number of pages of a [`ChargeList`] that are in memory at once.
-const PAGES_AT_ONCE: usize = 6;
+/// The number of pages of a [`ChargeListCursor`] that are in memory at once.
+const MAX_PAGES_IN_MEMORY: usize = 6;
 
 /// The most charges whose wrappers are fetched one by one. For more, listing the wrappers is
 /// cheaper.
-pub(super) const FEW_CHARGES: usize = 2;
+pub(super) const MAX_INDIVIDUAL_FETCHES: usize = 2;
 
-/// Most customers pay within this time of opening a checkout. Older wrappers are asked for one by one.
-pub(super) const USUAL_CHECKOUT: Seconds = Seconds(3_600);
+/// Most customers pay within this time of opening a checkout. Older wrapper objects, such as Checkout Sessions, are
+/// fetched one by one.
+pub(super) const TYPICAL_CHECKOUT_DURATION: Seconds = Seconds(3_600);
 
-/// The unread part of the charges made in a period.
+/// The position in a list of the charges made in a period. It describes the part that has not been read yet.
 #[derive(Debug)]
-pub struct ChargeList {
+pub struct ChargeListCursor {
     window: Window,
     account: Option<ProviderAccount>,
     cursor: Option<String>,
@@ -36,7 +37,7 @@ pub struct ChargeList {
     wrappers_listed_from: Option<Instant>,
 }
 
-impl From<Window> for ChargeList {
+impl From<Window> for ChargeListCursor {
     fn from(window: Window) -> Self {
         Self {
             window,
@@ -48,7 +49,7 @@ impl From<Window> for ChargeList {
     }
 }
 
-impl ChargeList {
+impl ChargeListCursor {
     /// The same list in another account of the provider, such as a connected account.
     #[must_use]
     pub fn in_account(self, account: Option<ProviderAccount>) -> Self {
@@ -56,73 +57,76 @@ impl ChargeList {
     }
 }
 
-/// A few pages of a [`ChargeList`].
+/// A few pages of a [`ChargeListCursor`].
 #[derive(Debug)]
-pub struct Pages {
+pub struct ChargePageBatch {
     pub charges: Vec<Observed>,
-    /// The link fields of each charge, in the same order.
-    pub fields: Vec<LinkFields>,
+    /// The fields of each charge that may hold our ids, in the same order as the charges.
+    pub fields: Vec<ChargeMetadataFields>,
     pub requests: usize,
     /// The remaining pages; `None` at the end of the list.
-    pub rest: Option<ChargeList>,
+    pub rest: Option<ChargeListCursor>,
 }
 
 /// The charges that got a refund or a dispute in a period.
 #[derive(Debug, Default)]
-pub struct Changes {
-    /// Their main ids.
+pub struct RefundedOrDisputedCharges {
+    /// The main ids of the refunded or disputed charges.
     pub charges: BTreeSet<ProviderRef>,
     /// The names of the optional lists that the provider refused or did not filter.
     pub refused: BTreeSet<String>,
     pub requests: usize,
 }
 
-impl Asking<'_> {
+impl LookUpRunner<'_> {
     /// Reads the next pages of a list. Fails if the list cannot be read completely.
-    pub async fn pages(
+    pub async fn read_next_pages(
         &mut self,
         look_up: &LookUp,
-        mut list: ChargeList,
-    ) -> Result<Pages, Completeness> {
+        mut list: ChargeListCursor,
+    ) -> Result<ChargePageBatch, LookUpCompleteness> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
         let (period, older) = split_period(look_up, list.window);
         let mut listed = self
-            .list_of_time(look_up, period, cursor, PAGES_AT_ONCE)
+            .list_of_time(look_up, period, cursor, MAX_PAGES_IN_MEMORY)
             .await;
         let has_more = match listed.rest {
-            Completeness::Complete => {
+            LookUpCompleteness::Complete => {
                 list.window = older.unwrap_or(period);
                 older.is_some()
             }
-            Completeness::TooLong(_) => true,
-            rest @ (Completeness::Unpaged
-            | Completeness::FilterIgnored
-            | Completeness::NoResponse { .. }
-            | Completeness::NotAsked(_)
-            | Completeness::Unsupported(_)) => return Err(rest),
+            LookUpCompleteness::TooLong(_) => true,
+            rest @ (LookUpCompleteness::Unpaged
+            | LookUpCompleteness::FilterIgnored
+            | LookUpCompleteness::NoResponse { .. }
+            | LookUpCompleteness::NotAsked(_)
+            | LookUpCompleteness::Unsupported(_)) => return Err(rest),
         };
         list.cursor = listed.cursor;
         let steps = &mut listed.steps;
         // A declined attempt says nothing about its payment intent, which a later attempt may have paid.
-        let charges = listed.charges.into_iter().map(Charge::alone_if_declined);
-        let mut charges = self.with_parents(charges.collect(), steps).await;
-        checkout::assign_to_paying(&mut charges);
-        for object in self.adapter.used_wrappers() {
-            self.add_wrappers(object, &mut charges, &mut list, steps)
+        let charges = listed
+            .charges
+            .into_iter()
+            .map(Charge::detach_from_intent_if_declined);
+        let mut charges = self.add_parents_to_charges(charges.collect(), steps).await;
+        checkout::assign_checkout_to_paying_charge(&mut charges);
+        for object in self.adapter.wrapper_object_kinds_in_use() {
+            self.merge_wrapper_ids_into_charges(object, &mut charges, &mut list, steps)
                 .await?;
         }
         let mut observed = Vec::with_capacity(charges.len());
         let mut fields = Vec::with_capacity(charges.len());
         for charge in charges {
             let charge = match look_up.detail {
-                Detail::Whole => self.with_disputes(charge, steps).await,
-                Detail::Abridged => charge,
+                ListedChargeDetail::Whole => self.add_dispute_outcome(charge, steps).await,
+                ListedChargeDetail::Abridged => charge,
             };
-            observed.push(charge.whole.map_err(super::no_response)?);
+            observed.push(charge.whole.map_err(super::no_response_outcome)?);
             fields.push(charge.link_fields);
         }
-        Ok(Pages {
+        Ok(ChargePageBatch {
             charges: observed,
             fields,
             requests: steps.len(),
@@ -130,41 +134,43 @@ impl Asking<'_> {
         })
     }
 
-    /// Gives each charge the id and the links of its wrapper of one kind.
-    async fn add_wrappers(
+    /// Copies to each charge the id and the links of its wrapper object of one kind, such as its Checkout Session.
+    async fn merge_wrapper_ids_into_charges(
         &mut self,
-        object: &ObjectKind,
+        object: &ProviderObjectKind,
         charges: &mut [Charge],
-        list: &mut ChargeList,
+        list: &mut ChargeListCursor,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<(), Completeness> {
+    ) -> Result<(), LookUpCompleteness> {
         let oldest = charges.iter().filter_map(|one| one.created_at).min();
         let newest = charges.iter().filter_map(|one| one.created_at).max();
-        if let (Some(oldest), Some(newest), Some(look_up)) =
-            (oldest, newest, self.adapter.list_of(object))
-            && charges.len() > FEW_CHARGES
+        if let (Some(oldest), Some(newest), Some(look_up)) = (
+            oldest,
+            newest,
+            self.adapter.period_look_up_for_object_kind(object),
+        ) && charges.len() > MAX_INDIVIDUAL_FETCHES
         {
             let window = Window {
-                from: USUAL_CHECKOUT.before(oldest),
+                from: TYPICAL_CHECKOUT_DURATION.before(oldest),
                 to: list.wrappers_listed_from.unwrap_or(newest).min(newest),
             };
             let listed = self
                 .list_of_time(look_up, window, None, self.limits.pages)
                 .await;
             steps.extend(listed.steps);
-            if matches!(listed.rest, Completeness::NoResponse { .. }) {
+            if matches!(listed.rest, LookUpCompleteness::NoResponse { .. }) {
                 return Err(listed.rest);
             }
             list.wrappers.extend(listed.charges);
             list.wrappers_listed_from = Some(window.from);
         }
         for charge in charges.iter_mut().filter(|one| one.class != Class::Failed) {
-            let wrapper = match list.wrappers.iter().find(|one| one.is_same_as(charge)) {
+            let wrapper = match list.wrappers.iter().find(|one| one.shares_id_with(charge)) {
                 Some(listed) => Some(listed.clone()),
-                None => self.wrapper_of(charge, object, steps).await?,
+                None => self.fetch_wrapper_of_charge(charge, object, steps).await?,
             };
             if let Some(wrapper) = wrapper {
-                *charge = charge.clone().joined_with(&wrapper);
+                *charge = charge.clone().merge_provider_and_merchant_ids(&wrapper);
             }
         }
         // Later pages hold older charges, and a wrapper is older than its charge.
@@ -174,25 +180,31 @@ impl Asking<'_> {
     }
 
     /// Lists the refunds and disputes of a period.
-    pub async fn changes(&self, window: Window) -> Result<Changes, Completeness> {
-        let mut changes = Changes::default();
+    pub async fn list_refunds_and_disputes(
+        &self,
+        window: Window,
+    ) -> Result<RefundedOrDisputedCharges, LookUpCompleteness> {
+        let mut changes = RefundedOrDisputedCharges::default();
         for look_up in &self.adapter.changes {
             let listed = self
                 .list_of_time(look_up, window, None, self.limits.pages)
                 .await;
             let is_refused = matches!(
                 listed.rest,
-                Completeness::Unsupported(_)
-                    | Completeness::FilterIgnored
-                    | Completeness::TooLong(_)
+                LookUpCompleteness::Unsupported(_)
+                    | LookUpCompleteness::FilterIgnored
+                    | LookUpCompleteness::TooLong(_)
             );
-            if is_refused && look_up.support == Support::Optional {
+            if is_refused && look_up.support == FilterSupport::Optional {
                 changes.refused.insert(look_up.name.clone());
-            } else if listed.rest != Completeness::Complete {
+            } else if listed.rest != LookUpCompleteness::Complete {
                 return Err(listed.rest);
             }
             changes.requests = changes.requests.saturating_add(listed.steps.len());
-            let charges = listed.charges.iter().filter_map(Charge::refers_to);
+            let charges = listed
+                .charges
+                .iter()
+                .filter_map(Charge::referenced_object_id);
             changes.charges.extend(charges.cloned());
         }
         Ok(changes)

@@ -6,49 +6,54 @@ use std::collections::BTreeSet;
 use payments::query::Window;
 
 use super::super::adapter::LookUp;
-use super::super::template::NotAsked;
-use super::{Asking, Completeness, ListCondition, Listed};
+use super::super::template::LookUpSkipReason;
+use super::{FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRunner};
 
-/// Separates a part's request from the provider's cursor. A request never contains it.
-const SEPARATOR: char = ' ';
+/// Separates the request path from the provider's cursor in the position of a list that takes several requests. A
+/// request never contains this character.
+const CURSOR_SEPARATOR: char = ' ';
 
 /// One of the requests that make up a list.
-struct Part {
+struct PartialListRequest {
     window: Window,
     target: String,
 }
 
-impl Asking<'_> {
-    /// Reads a list by time from `cursor` on, and stops at a part that has more than `pages` pages.
+impl LookUpRunner<'_> {
+    /// Lists the charges of a period from `cursor` on, and stops at a sub-period or location that has more than `pages`
+    /// pages.
     pub(in super::super) async fn list_of_time(
         &self,
         look_up: &LookUp,
         window: Window,
         cursor: Option<String>,
         pages: usize,
-    ) -> Listed {
-        let mut listed = Listed::from_page(None);
-        let parts = match self.parts(look_up, window) {
+    ) -> FetchedChargeList {
+        let mut listed = FetchedChargeList::starting_at_cursor(None);
+        let parts = match self.requests_for_period(look_up, window) {
             Ok(parts) => parts,
             Err(why) => {
-                listed.rest = Completeness::NotAsked(why);
+                listed.rest = LookUpCompleteness::NotAsked(why);
                 return listed;
             }
         };
-        let resumed = cursor.as_deref().and_then(|at| at.split_once(SEPARATOR));
+        let resumed = cursor
+            .as_deref()
+            .and_then(|at| at.split_once(CURSOR_SEPARATOR));
         let first = resumed.and_then(|(target, cursor)| {
             let nth = parts.iter().position(|part| part.target == target)?;
             listed.cursor = Some(cursor.to_owned());
             Some(nth)
         });
-        for Part { window, target } in parts.iter().skip(first.unwrap_or(0)) {
-            let wanted = ListCondition::MadeIn(Some(*window));
-            let (Ok(rest) | Err(rest)) =
-                self.read(look_up, target, pages, wanted, &mut listed).await;
+        for PartialListRequest { window, target } in parts.iter().skip(first.unwrap_or(0)) {
+            let wanted = ListedChargeRequirement::MadeIn(Some(*window));
+            let (Ok(rest) | Err(rest)) = self
+                .read_list_pages(look_up, target, pages, wanted, &mut listed)
+                .await;
             listed.rest = listed.rest.max(rest);
-            if listed.rest > Completeness::Unpaged {
+            if listed.rest > LookUpCompleteness::Unpaged {
                 let cursor = listed.cursor.take();
-                listed.cursor = cursor.map(|cursor| format!("{target}{SEPARATOR}{cursor}"));
+                listed.cursor = cursor.map(|cursor| format!("{target}{CURSOR_SEPARATOR}{cursor}"));
                 break;
             }
         }
@@ -62,7 +67,11 @@ impl Asking<'_> {
     }
 
     /// Returns the requests for a period, the newest first.
-    fn parts(&self, look_up: &LookUp, window: Window) -> Result<Vec<Part>, NotAsked> {
+    fn requests_for_period(
+        &self,
+        look_up: &LookUp,
+        window: Window,
+    ) -> Result<Vec<PartialListRequest>, LookUpSkipReason> {
         let mut paths = Vec::new();
         if look_up.location_parameter.is_none() || self.adapter.locations.is_empty() {
             paths.push(look_up.path.clone());
@@ -80,8 +89,8 @@ impl Asking<'_> {
             let (window, older) = split_period(look_up, rest);
             unread = older;
             for path in &paths {
-                let target = path.at(window)?;
-                parts.push(Part { window, target });
+                let target = path.fill_for_period(window)?;
+                parts.push(PartialListRequest { window, target });
             }
         }
         Ok(parts)

@@ -9,45 +9,45 @@ use sha2::{Digest as _, Sha256};
 
 use payments::evidence::LookupStep;
 use payments::query::{Query, Window};
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::{Instant, Seconds, age};
 
-use super::super::adapter::{LookUp, Sorting};
+use super::super::adapter::{LookUp, TimeListFiltering};
 use super::super::clock;
-use super::super::reply::AttemptPeriod;
-use super::super::window::Span;
-use super::together::{AT_ONCE, Searches};
-use super::{Asking, Completeness, Listed};
+use super::super::reply::AttemptPeriodListing;
+use super::super::window::ChargeListPeriod;
+use super::together::{MAX_CONCURRENT_LOOK_UPS, SearchPrefetchScope};
+use super::{FetchedChargeList, LookUpCompleteness, LookUpRunner};
 
 /// The number of pages that are read one after another before a list counts as long.
-const FIRST_PAGES: usize = 2;
+const INITIAL_SEQUENTIAL_PAGES: usize = 2;
 
-/// The number of parts in which a long list is read.
-const SLICES: usize = 8;
+/// The number of time slices in which a long charge list is read in parallel.
+const PARALLEL_SLICE_COUNT: usize = 8;
 
 /// The most pages of one list, however many payments it covers.
-const MOST_PAGES: usize = 2_000;
+const MAX_PAGES_PER_LIST: usize = 2_000;
 
-/// One part of a period, and what has been read of it.
-struct Slice {
+/// One time slice of a period, and the charges that have been listed for it so far.
+struct PeriodSlice {
     window: Window,
-    listed: Listed,
+    listed: FetchedChargeList,
 }
 
-impl Listed {
-    pub(super) fn extend_to(&mut self, at: Option<Instant>) {
+impl FetchedChargeList {
+    pub(super) fn extend_covered_time_range(&mut self, at: Option<Instant>) {
         let Some(at) = at else { return };
         let extent = self.extent.get_or_insert(Window { from: at, to: at });
         extent.from = extent.from.min(at);
         extent.to = extent.to.max(at);
     }
 
-    fn has_more(&self) -> bool {
-        matches!(self.rest, Completeness::TooLong(_))
+    fn has_more_pages(&self) -> bool {
+        matches!(self.rest, LookUpCompleteness::TooLong(_))
     }
 
-    /// Adds the pages that followed.
-    fn continue_with(&mut self, mut next: Self) {
+    /// Appends the pages of `next`, which continue this list.
+    fn append_pages(&mut self, mut next: Self) {
         self.charges.append(&mut next.charges);
         self.steps.append(&mut next.steps);
         self.rest = next.rest;
@@ -55,10 +55,10 @@ impl Listed {
     }
 }
 
-impl Slice {
+impl PeriodSlice {
     /// Estimates the number of pages from the time that the first one covers.
-    fn pages(&self, now: Instant) -> u64 {
-        match self.listed.extent.filter(|_| self.listed.has_more()) {
+    fn estimated_page_count(&self, now: Instant) -> u64 {
+        match self.listed.extent.filter(|_| self.listed.has_more_pages()) {
             Some(page) => {
                 age(self.window.from, self.window.to.min(now)).0 / age(page.from, page.to).0.max(1)
             }
@@ -67,63 +67,86 @@ impl Slice {
     }
 }
 
-impl<'a> Asking<'a> {
-    pub(super) async fn read_period(&mut self, look_up: &LookUp, span: Span) -> Listed {
+impl<'a> LookUpRunner<'a> {
+    pub(super) async fn list_charges_in_period(
+        &mut self,
+        look_up: &LookUp,
+        span: ChargeListPeriod,
+    ) -> FetchedChargeList {
         let window = span.window;
         let period = (self.account.clone(), window.from);
         if self.cut_short.contains(&period) {
             return self.list_of_time(look_up, window, None, 1).await;
         }
         let one = self.limits.pages;
-        let budget = one.saturating_mul(span.records).min(MOST_PAGES.max(one));
-        let in_a_row = if budget < SLICES * 2 || look_up.sorting == Sorting::NewestFirst {
+        let budget = one
+            .saturating_mul(span.records)
+            .min(MAX_PAGES_PER_LIST.max(one));
+        let in_a_row = if budget < PARALLEL_SLICE_COUNT * 2
+            || look_up.sorting == TimeListFiltering::NewestFirst
+        {
             budget
         } else {
-            FIRST_PAGES
+            INITIAL_SEQUENTIAL_PAGES
         };
         let mut first = self.list_of_time(look_up, window, None, in_a_row).await;
-        if !first.has_more() || in_a_row == budget {
+        if !first.has_more_pages() || in_a_row == budget {
             return first;
         }
         let queries = self.queries;
         let is_covered = |query: &&Query| {
-            query.account == self.account && self.spans.holding(query) == Some(span)
+            query.account == self.account && self.spans.period_covering_payment(query) == Some(span)
         };
         let covered: Vec<&Query> = queries.iter().filter(is_covered).collect();
-        let own = self.fork(self.account.clone());
-        let searching = self.search_ahead(&covered, Searches::All);
-        let (mut slices, mut searched) = join(own.begin_slices(look_up, window), searching).await;
+        let own = self.fork_for_account(self.account.clone());
+        let searching = self.prefetch_searches(&covered, SearchPrefetchScope::All);
+        let (mut slices, mut searched) = join(
+            own.read_first_page_per_time_slice(look_up, window),
+            searching,
+        )
+        .await;
         self.lists.append(&mut searched);
         if slices
             .iter()
-            .any(|slice| slice.listed.rest == Completeness::FilterIgnored)
+            .any(|slice| slice.listed.rest == LookUpCompleteness::FilterIgnored)
         {
             // The provider does not filter so finely, so the list is read as a whole.
             let rest = self
                 .list_of_time(look_up, window, first.cursor.take(), budget - in_a_row)
                 .await;
-            first.continue_with(rest);
-            return with_limit(first, budget);
+            first.append_pages(rest);
+            return mark_truncated_at_page_limit(first, budget);
         }
         let now = clock::now();
-        let share = u64::try_from(one / SLICES).unwrap_or(u64::MAX);
-        let long = slices.iter().filter(|slice| slice.pages(now) > share);
-        if long.count() > SLICES / 2 && self.are_found_by_id(&covered).await {
+        let share = u64::try_from(one / PARALLEL_SLICE_COUNT).unwrap_or(u64::MAX);
+        let long = slices
+            .iter()
+            .filter(|slice| slice.estimated_page_count(now) > share);
+        if long.count() > PARALLEL_SLICE_COUNT / 2
+            && self.are_all_charges_found_by_id(&covered).await
+        {
             self.cut_short.insert(period);
-            let mut list = joined(first, slices);
+            let mut list = merge_time_slice_lists(first, slices);
             let pages = list.steps.len();
-            list.rest = list.rest.max(Completeness::TooLong(pages));
-            return with_summary(list, in_a_row);
+            list.rest = list.rest.max(LookUpCompleteness::TooLong(pages));
+            return summarize_page_requests_in_trace(list, in_a_row);
         }
-        own.finish_slices(look_up, &mut slices, budget - SLICES)
+        own.read_remaining_time_slice_pages(look_up, &mut slices, budget - PARALLEL_SLICE_COUNT)
             .await;
-        with_summary(with_limit(joined(first, slices), budget), in_a_row)
+        summarize_page_requests_in_trace(
+            mark_truncated_at_page_limit(merge_time_slice_lists(first, slices), budget),
+            in_a_row,
+        )
     }
 
     /// Reads the first page of each slice. Adjacent slices share their boundary, so that no charge
     /// is missed.
-    async fn begin_slices(&self, look_up: &LookUp, window: Window) -> Vec<Slice> {
-        let count = u64::try_from(SLICES).unwrap_or(1);
+    async fn read_first_page_per_time_slice(
+        &self,
+        look_up: &LookUp,
+        window: Window,
+    ) -> Vec<PeriodSlice> {
+        let count = u64::try_from(PARALLEL_SLICE_COUNT).unwrap_or(1);
         let length = age(window.from, window.to.min(clock::now())).0;
         let edge = |nth: u64| {
             if nth == count {
@@ -139,7 +162,7 @@ impl<'a> Asking<'a> {
                 to: edge(nth + 1),
             };
             reads.push(async move {
-                Slice {
+                PeriodSlice {
                     window,
                     listed: self.list_of_time(look_up, window, None, 1).await,
                 }
@@ -148,13 +171,21 @@ impl<'a> Asking<'a> {
         join_all(reads).await
     }
 
-    /// Reads on until every slice has ended, one has failed, or `budget` more pages were read.
-    async fn finish_slices(&self, look_up: &LookUp, slices: &mut [Slice], mut budget: usize) {
-        let is_sound =
-            |slice: &Slice| slice.listed.has_more() || slice.listed.rest == Completeness::Complete;
+    /// Reads further pages until every time slice has ended, one has failed, or `budget` more pages were read.
+    async fn read_remaining_time_slice_pages(
+        &self,
+        look_up: &LookUp,
+        slices: &mut [PeriodSlice],
+        mut budget: usize,
+    ) {
+        let is_sound = |slice: &PeriodSlice| {
+            slice.listed.has_more_pages() || slice.listed.rest == LookUpCompleteness::Complete
+        };
         while budget > 0 && slices.iter().all(is_sound) {
-            let open = slices.iter_mut().filter(|slice| slice.listed.has_more());
-            let open: Vec<&mut Slice> = open.take(budget).collect();
+            let open = slices
+                .iter_mut()
+                .filter(|slice| slice.listed.has_more_pages());
+            let open: Vec<&mut PeriodSlice> = open.take(budget).collect();
             let Some(pages) = budget.checked_div(open.len()) else {
                 return;
             };
@@ -165,7 +196,7 @@ impl<'a> Asking<'a> {
                         .list_of_time(look_up, slice.window, slice.listed.cursor.take(), pages)
                         .await;
                     let read = next.steps.len().max(1);
-                    slice.listed.continue_with(next);
+                    slice.listed.append_pages(next);
                     read
                 });
             }
@@ -174,44 +205,52 @@ impl<'a> Asking<'a> {
     }
 
     /// Whether each payment has a charge that moved money, and that one of our ids has found.
-    async fn are_found_by_id(&self, queries: &[&'a Query]) -> bool {
+    async fn are_all_charges_found_by_id(&self, queries: &[&'a Query]) -> bool {
         let mut stored = Vec::new();
         for query in queries {
-            let searches = self.search_results(query);
+            let searches = self.cached_search_results(query);
             let mut charges = searches.iter().flat_map(|list| &list.charges);
-            if charges.any(|charge| charge.class.moved_money() && charge.carries_an_id_of(query)) {
+            if charges.any(|charge| {
+                charge.class.has_ever_moved_money() && charge.has_any_id_of_payment(query)
+            }) {
                 continue;
             }
             let Some(id) = &query.provider_ref else {
                 return false;
             };
             stored.push(async move {
-                let found = self.by_id(id, &mut Vec::new()).await;
-                matches!(found, Ok(Some(charge)) if charge.class.moved_money())
+                let found = self.fetch_object_by_provider_id(id, &mut Vec::new()).await;
+                matches!(found, Ok(Some(charge)) if charge.class.has_ever_moved_money())
             });
         }
         let found: Vec<bool> = stream::iter(stored)
-            .buffer_unordered(AT_ONCE)
+            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
             .collect()
             .await;
         !found.contains(&false)
     }
 
-    /// Whether the time of a payment's attempts was not listed to its end.
-    pub(super) fn has_left_period_unread(&self, query: &Query) -> bool {
-        let is_cut_short = |span: Span| {
+    /// Whether the list for the period of a payment's attempts was skipped or not read to its end.
+    pub(super) fn is_attempt_period_list_incomplete(&self, query: &Query) -> bool {
+        let is_cut_short = |span: ChargeListPeriod| {
             let period = (self.account.clone(), span.window.from);
             self.cut_short.contains(&period)
         };
-        self.attempt_period == AttemptPeriod::Skip
-            || self.spans.holding(query).is_some_and(is_cut_short)
+        self.attempt_period == AttemptPeriodListing::Skip
+            || self
+                .spans
+                .period_covering_payment(query)
+                .is_some_and(is_cut_short)
     }
 }
 
 /// Joins the first pages of a list and its slices. Each object is kept once, as it was read last.
-fn joined(mut first: Listed, slices: Vec<Slice>) -> Listed {
-    first.rest = Completeness::Complete;
-    for Slice { mut listed, .. } in slices {
+fn merge_time_slice_lists(
+    mut first: FetchedChargeList,
+    slices: Vec<PeriodSlice>,
+) -> FetchedChargeList {
+    first.rest = LookUpCompleteness::Complete;
+    for PeriodSlice { mut listed, .. } in slices {
         first.rest = first.rest.max(listed.rest);
         first.charges.append(&mut listed.charges);
         first.steps.append(&mut listed.steps);
@@ -224,16 +263,16 @@ fn joined(mut first: Listed, slices: Vec<Slice>) -> Listed {
     first
 }
 
-fn with_limit(mut list: Listed, pages: usize) -> Listed {
-    if list.has_more() {
-        list.rest = Completeness::TooLong(pages);
+fn mark_truncated_at_page_limit(mut list: FetchedChargeList, pages: usize) -> FetchedChargeList {
+    if list.has_more_pages() {
+        list.rest = LookUpCompleteness::TooLong(pages);
     }
     list
 }
 
-/// Replaces the successful requests after the first `kept` by one step, because hundreds of them
-/// would not fit into a stored look-up.
-fn with_summary(mut list: Listed, kept: usize) -> Listed {
+/// Replaces the successful requests after the first `kept` by one summary line in the trace, because hundreds of them
+/// would not fit into a stored provider look-up.
+fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) -> FetchedChargeList {
     let later = list.steps.split_off(kept.min(list.steps.len()));
     let (read, failed): (Vec<LookupStep>, Vec<LookupStep>) =
         later.into_iter().partition(|step| step.answered == "200");
@@ -249,7 +288,7 @@ fn with_summary(mut list: Listed, kept: usize) -> Listed {
                 read.len() - 1
             ),
             answered: "200".to_owned(),
-            body_sha256: Some(hex(&digest.finalize())),
+            body_sha256: Some(encode_hex(&digest.finalize())),
             ..LookupStep::default()
         });
     }

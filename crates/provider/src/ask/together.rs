@@ -12,26 +12,28 @@ use payments::fault::step;
 use payments::ids::ProviderAccount;
 use payments::query::Query;
 
-use super::super::adapter::{Consistency, LookUp, Shape};
-use super::super::get_only::Reply;
-use super::super::pace::AnyOf;
-use super::super::reply::AttemptPeriod;
-use super::super::template::{self, Id};
-use super::{Asking, Completeness, ListCondition, Listed, Trace};
+use super::super::adapter::{LookUp, LookUpConsistency, LookUpResponseShape};
+use super::super::get_only::ProviderHttpResponse;
+use super::super::pace::MultiIdSearchSyntax;
+use super::super::reply::AttemptPeriodListing;
+use super::super::template::{self, LookUpIdKind};
+use super::{
+    FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRunner, LookUpTrace,
+};
 
 /// The number of look-ups or searches that run at the same time.
-pub const AT_ONCE: usize = 12;
+pub const MAX_CONCURRENT_LOOK_UPS: usize = 12;
 
 /// The number of times that a request is repeated after a 429.
-const RETRIES: usize = 3;
+const MAX_RATE_LIMIT_RETRIES: usize = 3;
 
 /// A 429 that asks for a longer pause than this many seconds is reported instead.
-const LONGEST_PAUSE: u64 = 5;
+const MAX_RETRY_AFTER_SECONDS: u64 = 5;
 
-/// An account and a request.
-pub(super) type Key = (Option<ProviderAccount>, String);
+/// The key of a cached list: the provider account and the request that fetched the list.
+pub(super) type ListCacheKey = (Option<ProviderAccount>, String);
 
-pub(super) type Lists = BTreeMap<Key, Listed>;
+pub(super) type ChargeListCache = BTreeMap<ListCacheKey, FetchedChargeList>;
 
 /// The reaction to a 429. The rate is halved in either case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,23 +47,24 @@ pub(super) enum OnRateLimit {
 
 /// Selects the searches that are prefetched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Searches {
-    /// Only those that cover several payments. A payment may turn out not to need its own.
+pub(super) enum SearchPrefetchScope {
+    /// Prefetches only the searches that cover several payments, because a payment may turn out not to need a search of
+    /// its own.
     Combined,
     All,
 }
 
-/// One payment's search.
+/// A provider search for the charges of one payment.
 #[derive(Clone)]
-struct Search<'a> {
-    key: Key,
+struct PaymentSearch<'a> {
+    key: ListCacheKey,
     look_up: &'a LookUp,
     query: &'a Query,
 }
 
-impl<'a> Asking<'a> {
-    /// Returns a separate state for concurrent requests. It shares the prefetched lists.
-    pub fn fork(&self, account: Option<ProviderAccount>) -> Self {
+impl<'a> LookUpRunner<'a> {
+    /// Returns a separate look-up runner for concurrent requests, which shares the prefetched charge lists.
+    pub fn fork_for_account(&self, account: Option<ProviderAccount>) -> Self {
         Self {
             queries: self.queries,
             adapter: self.adapter,
@@ -83,23 +86,26 @@ impl<'a> Asking<'a> {
         }
     }
 
-    pub(super) fn listed(&self, key: &Key) -> Option<&Listed> {
+    pub(super) fn cached_list(&self, key: &ListCacheKey) -> Option<&FetchedChargeList> {
         self.lists.get(key).or_else(|| self.shared.get(key))
     }
 
     /// Sends a request when the rate limits allow it.
-    pub(super) async fn paced<E: Display, F: Future<Output = Result<Reply, E>>>(
+    pub(super) async fn send_rate_limited<
+        E: Display,
+        F: Future<Output = Result<ProviderHttpResponse, E>>,
+    >(
         &self,
-        consistency: Option<Consistency>,
+        consistency: Option<LookUpConsistency>,
         send: impl Fn() -> F,
-    ) -> Result<Reply, String> {
+    ) -> Result<ProviderHttpResponse, String> {
         let searches = self.pace.searches.as_ref();
-        let searches = searches.filter(|_| consistency == Some(Consistency::Search));
+        let searches = searches.filter(|_| consistency == Some(LookUpConsistency::Search));
         let paces = [searches, Some(&self.pace.requests)];
         let mut retries = 0;
         loop {
             for pace in paces.into_iter().flatten() {
-                if let Err(too_soon) = pace.turn().await {
+                if let Err(too_soon) = pace.wait_for_turn().await {
                     return Err(format!(
                         "not sent, because the next request has to wait {} s",
                         too_soon.wait_s
@@ -115,8 +121,8 @@ impl<'a> Asking<'a> {
                 .slow_down(Moment::now());
             let pause = reply.retry_after_s.unwrap_or(1);
             if self.on_rate_limit == OnRateLimit::Report
-                || retries == RETRIES
-                || pause > LONGEST_PAUSE
+                || retries == MAX_RATE_LIMIT_RETRIES
+                || pause > MAX_RETRY_AFTER_SECONDS
             {
                 return Ok(reply);
             }
@@ -126,66 +132,80 @@ impl<'a> Asking<'a> {
     }
 
     /// Reads the lists that several of the payments need.
-    pub async fn read_ahead(&mut self) {
+    pub async fn prefetch_shared_lists(&mut self) {
         self.on_rate_limit = OnRateLimit::Retry;
         let queries = self.queries;
         let adapter = self.adapter;
         for query in queries {
             let is_shared = self
                 .spans
-                .holding(query)
+                .period_covering_payment(query)
                 .is_some_and(|span| span.records > 1);
-            if !is_shared || self.attempt_period == AttemptPeriod::Skip {
+            if !is_shared || self.attempt_period == AttemptPeriodListing::Skip {
                 continue;
             }
             self.account.clone_from(&query.account);
             for look_up in &adapter.look_ups {
-                if look_up.matched.is_none() && adapter.sends(look_up, query.provider_ref.as_ref())
+                if look_up.matched.is_none()
+                    && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
                 {
                     // A look-up that cannot be sent is reported when its payment's turn comes.
-                    let _ = self.list(look_up, query, &mut Trace::new()).await;
+                    let _ = self
+                        .fetch_list_cached(look_up, query, &mut LookUpTrace::new())
+                        .await;
                 }
             }
         }
         let all: Vec<&Query> = queries.iter().collect();
-        let mut found = self.search_ahead(&all, Searches::Combined).await;
+        let mut found = self
+            .prefetch_searches(&all, SearchPrefetchScope::Combined)
+            .await;
         self.lists.append(&mut found);
         self.shared = Arc::new(std::mem::take(&mut self.lists));
     }
 
     /// Returns the list of one payment by one of its ids.
-    pub(super) async fn read_for(&self, look_up: &LookUp, target: &str, query: &Query) -> Listed {
-        self.read_whole(look_up, target, ListCondition::of(look_up, query, None))
-            .await
-    }
-
-    async fn read_whole(
+    pub(super) async fn list_charges_for_payment(
         &self,
         look_up: &LookUp,
         target: &str,
-        wanted: ListCondition<'_>,
-    ) -> Listed {
-        let mut list = Listed::from_page(None);
+        query: &Query,
+    ) -> FetchedChargeList {
+        self.read_whole_list(
+            look_up,
+            target,
+            ListedChargeRequirement::for_look_up(look_up, query, None),
+        )
+        .await
+    }
+
+    async fn read_whole_list(
+        &self,
+        look_up: &LookUp,
+        target: &str,
+        wanted: ListedChargeRequirement<'_>,
+    ) -> FetchedChargeList {
+        let mut list = FetchedChargeList::starting_at_cursor(None);
         let (Ok(rest) | Err(rest)) = self
-            .read(look_up, target, self.limits.pages, wanted, &mut list)
+            .read_list_pages(look_up, target, self.limits.pages, wanted, &mut list)
             .await;
         list.rest = rest;
         list
     }
 
     /// Returns the requests that list a payment's charges by one of our own ids.
-    fn searches_of(&self, query: &'a Query) -> Vec<Search<'a>> {
+    fn searches_for_payment(&self, query: &'a Query) -> Vec<PaymentSearch<'a>> {
         let adapter = self.adapter;
         let applies = |look_up: &&LookUp| {
-            !matches!(look_up.matched, None | Some(Id::ProviderRef))
-                && matches!(look_up.shape, Shape::List { .. })
-                && adapter.sends(look_up, query.provider_ref.as_ref())
+            !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
+                && matches!(look_up.shape, LookUpResponseShape::List { .. })
+                && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
         };
         let search = |look_up| {
             let target = self
-                .target(look_up, query, self.spans.holding(query))
+                .build_request_path(look_up, query, self.spans.period_covering_payment(query))
                 .ok()?;
-            Some(Search {
+            Some(PaymentSearch {
                 key: (query.account.clone(), target),
                 look_up,
                 query,
@@ -200,64 +220,76 @@ impl<'a> Asking<'a> {
     }
 
     /// Returns the results of a payment's searches that have been made.
-    pub(super) fn search_results(&self, query: &'a Query) -> Vec<&Listed> {
-        let searches = self.searches_of(query);
+    pub(super) fn cached_search_results(&self, query: &'a Query) -> Vec<&FetchedChargeList> {
+        let searches = self.searches_for_payment(query);
         searches
             .iter()
-            .filter_map(|search| self.listed(&search.key))
+            .filter_map(|search| self.cached_list(&search.key))
             .collect()
     }
 
-    /// Makes the searches of these payments that have not been made yet. Once one has found a
-    /// payment's paid charge, only that by the order is still made.
-    pub(super) async fn search_ahead(&self, queries: &[&'a Query], which: Searches) -> Lists {
-        let searches: Vec<Vec<Search<'a>>> = queries
+    /// Runs the searches for these payments that have not been run yet. Once a search has found a payment's paid
+    /// charge, only the search by order is still run for that payment.
+    pub(super) async fn prefetch_searches(
+        &self,
+        queries: &[&'a Query],
+        which: SearchPrefetchScope,
+    ) -> ChargeListCache {
+        let searches: Vec<Vec<PaymentSearch<'a>>> = queries
             .iter()
-            .map(|query| self.searches_of(query))
+            .map(|query| self.searches_for_payment(query))
             .collect();
-        let mut lists = Lists::new();
+        let mut lists = ChargeListCache::new();
         for look_up in &self.adapter.look_ups {
-            let result = |search: &Search<'a>| self.listed(&search.key).or(lists.get(&search.key));
-            let found_paid = |search: &Search<'a>| {
+            let result = |search: &PaymentSearch<'a>| {
+                self.cached_list(&search.key).or(lists.get(&search.key))
+            };
+            let found_paid = |search: &PaymentSearch<'a>| {
                 let mut charges = result(search).into_iter().flat_map(|list| &list.charges);
-                charges.any(|one| one.class.moved_money() && one.carries_an_id_of(search.query))
+                charges.any(|one| {
+                    one.class.has_ever_moved_money() && one.has_any_id_of_payment(search.query)
+                })
             };
             let mut wanted = BTreeMap::new();
             for of_payment in &searches {
-                let is_needed =
-                    look_up.matched == Some(Id::Order) || !of_payment.iter().any(found_paid);
+                let is_needed = look_up.matched == Some(LookUpIdKind::Order)
+                    || !of_payment.iter().any(found_paid);
                 let due = of_payment.iter().filter(|search| {
                     is_needed && std::ptr::eq(search.look_up, look_up) && result(search).is_none()
                 });
                 wanted.extend(due.map(|search| (search.key.clone(), search.clone())));
             }
-            lists.extend(Box::pin(self.search_all(wanted, which)).await);
+            lists.extend(Box::pin(self.run_searches(wanted, which)).await);
         }
         lists
     }
 
-    async fn search_all(&self, wanted: BTreeMap<Key, Search<'a>>, which: Searches) -> Lists {
+    async fn run_searches(
+        &self,
+        wanted: BTreeMap<ListCacheKey, PaymentSearch<'a>>,
+        which: SearchPrefetchScope,
+    ) -> ChargeListCache {
         let mut combined = Vec::new();
-        for (target, group) in self.groups(&wanted) {
-            combined.push(self.search_together(target, group));
+        for (target, group) in self.group_combinable_searches(&wanted) {
+            combined.push(self.run_combined_search(target, group));
         }
-        let found: Vec<Lists> = stream::iter(combined)
-            .buffer_unordered(AT_ONCE)
+        let found: Vec<ChargeListCache> = stream::iter(combined)
+            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
             .collect()
             .await;
-        let mut lists: Lists = found.into_iter().flatten().collect();
+        let mut lists: ChargeListCache = found.into_iter().flatten().collect();
         let mut alone = Vec::new();
-        for (key, Search { look_up, query, .. }) in wanted {
-            if which == Searches::All && !lists.contains_key(&key) {
-                let own = self.fork(key.0.clone());
+        for (key, PaymentSearch { look_up, query, .. }) in wanted {
+            if which == SearchPrefetchScope::All && !lists.contains_key(&key) {
+                let own = self.fork_for_account(key.0.clone());
                 alone.push(async move {
-                    let list = own.read_for(look_up, &key.1, query).await;
+                    let list = own.list_charges_for_payment(look_up, &key.1, query).await;
                     (key, list)
                 });
             }
         }
-        let found: Vec<(Key, Listed)> = stream::iter(alone)
-            .buffer_unordered(AT_ONCE)
+        let found: Vec<(ListCacheKey, FetchedChargeList)> = stream::iter(alone)
+            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
             .collect()
             .await;
         lists.extend(found);
@@ -265,20 +297,23 @@ impl<'a> Asking<'a> {
     }
 
     /// Groups the searches that can share a request, and returns each group with that request.
-    fn groups(&self, wanted: &BTreeMap<Key, Search<'a>>) -> Vec<(String, Vec<Search<'a>>)> {
+    fn group_combinable_searches(
+        &self,
+        wanted: &BTreeMap<ListCacheKey, PaymentSearch<'a>>,
+    ) -> Vec<(String, Vec<PaymentSearch<'a>>)> {
         let Some(any_of) = &self.adapter.capacity.any_of else {
             return Vec::new();
         };
-        let mut alike: BTreeMap<_, Vec<(&str, &Search<'a>)>> = BTreeMap::new();
+        let mut alike: BTreeMap<_, Vec<(&str, &PaymentSearch<'a>)>> = BTreeMap::new();
         for ((account, target), search) in wanted {
-            if search.look_up.consistency == Consistency::Search
-                && let Some((before, value, after)) = split(target, any_of)
+            if search.look_up.consistency == LookUpConsistency::Search
+                && let Some((before, value, after)) = split_at_parameter_value(target, any_of)
             {
                 let kind = (account, &search.look_up.name, before, after);
                 alike.entry(kind).or_default().push((value, search));
             }
         }
-        let separator: String = template::encoded(&any_of.separator).collect();
+        let separator: String = template::percent_encoded(&any_of.separator).collect();
         let mut groups = Vec::new();
         for ((_, _, before, after), searches) in alike {
             for group in searches.chunks(any_of.most).filter(|group| group.len() > 1) {
@@ -296,32 +331,36 @@ impl<'a> Asking<'a> {
     /// Sends one search for several payments, and returns the lists of those that it found.
     ///
     /// Nothing is concluded for the others, because the provider may have ignored their part.
-    async fn search_together(&self, target: String, group: Vec<Search<'a>>) -> Lists {
+    async fn run_combined_search(
+        &self,
+        target: String,
+        group: Vec<PaymentSearch<'a>>,
+    ) -> ChargeListCache {
         let Some((first, id)) = group
             .first()
             .and_then(|first| Some((first, first.look_up.matched?)))
         else {
-            return Lists::new();
+            return ChargeListCache::new();
         };
-        let own = self.fork(first.key.0.clone());
+        let own = self.fork_for_account(first.key.0.clone());
         let mut all = own
-            .read_whole(first.look_up, &target, ListCondition::Anything)
+            .read_whole_list(first.look_up, &target, ListedChargeRequirement::Anything)
             .await;
         let charges = std::mem::take(&mut all.charges);
         let is_asked_for = |charge: &super::Charge| {
             group
                 .iter()
-                .any(|one| charge.carries(one.query, id) == Some(true))
+                .any(|one| charge.matches_query_id(one.query, id) == Some(true))
         };
-        if all.rest != Completeness::Complete || !charges.iter().all(is_asked_for) {
-            return Lists::new();
+        if all.rest != LookUpCompleteness::Complete || !charges.iter().all(is_asked_for) {
+            return ChargeListCache::new();
         }
-        let mut lists = Lists::new();
+        let mut lists = ChargeListCache::new();
         for search in group {
             let mut list = all.clone();
             let own = charges
                 .iter()
-                .filter(|charge| charge.carries(search.query, id) == Some(true));
+                .filter(|charge| charge.matches_query_id(search.query, id) == Some(true));
             list.charges.extend(own.cloned());
             if !list.charges.is_empty() {
                 lists.insert(search.key, list);
@@ -332,7 +371,10 @@ impl<'a> Asking<'a> {
 }
 
 /// Splits a request into the value of the joined parameter, and the text before and after it.
-fn split<'t>(target: &'t str, any_of: &AnyOf) -> Option<(&'t str, &'t str, &'t str)> {
+fn split_at_parameter_value<'t>(
+    target: &'t str,
+    any_of: &MultiIdSearchSyntax,
+) -> Option<(&'t str, &'t str, &'t str)> {
     let start = ['?', '&'].into_iter().find_map(|mark| {
         let name = format!("{mark}{}=", any_of.parameter);
         Some(target.find(&name)? + name.len())

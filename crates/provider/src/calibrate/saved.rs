@@ -11,20 +11,20 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use strum::VariantArray as _;
 
-use payments::calibration::CalibrationReport;
+use payments::calibration::ProviderCalibrationReport;
 use payments::calibration::probe::PaidRow;
-use payments::links::LinkColumn;
-use payments::live::{KeyFormat, key_text};
-use payments::text::hex;
+use payments::links::ChargeLinkColumn;
+use payments::live::{ReconciliationStateKeyFormat, join_length_prefixed};
+use payments::text::encode_hex;
 
-use super::super::auth::Scheme;
+use super::super::auth::ProviderAuthScheme;
 use super::super::clock;
-use super::super::fixed::StatusQuery;
+use super::super::fixed::SignedStatusQuery;
 use super::super::http::HttpProvider;
 
 #[derive(Serialize, Deserialize)]
 struct SavedCalibration {
-    report: CalibrationReport,
+    report: ProviderCalibrationReport,
     /// A hash of each sampled row. Another database or mapping does not give any of them.
     rows: BTreeSet<String>,
 }
@@ -33,57 +33,63 @@ impl HttpProvider {
     /// Lets the provider keep its calibration in the user's state directory, if it needs to.
     #[must_use]
     pub fn with_state_directory(self, directory: Option<PathBuf>) -> Self {
-        if self.declared.scheme() == Scheme::Signed(StatusQuery::VnPay) {
-            self.calibrations().directory = directory.map(|state| state.join("calibrations"));
+        if self.declared.auth_scheme() == ProviderAuthScheme::Signed(SignedStatusQuery::VnPay) {
+            self.lock_calibrations().directory = directory.map(|state| state.join("calibrations"));
         }
         self
     }
 
     fn calibration_file(&self, database: &str) -> Option<PathBuf> {
-        let settings = self.settings_identity();
-        let name = hash([self.fingerprint(KeyFormat::V2), &settings, database]);
-        let directory = self.calibrations().directory.clone()?;
+        let settings = self.canonical_settings_text();
+        let name = hash_text_parts([
+            self.account_fingerprint(ReconciliationStateKeyFormat::V2),
+            &settings,
+            database,
+        ]);
+        let directory = self.lock_calibrations().directory.clone()?;
         Some(directory.join(format!("{name}.json")))
     }
 
-    /// Returns the saved calibration, if it is current and was made with one of these rows.
+    /// Returns the saved calibration, if it is current and was made with one of these paid payments.
     pub(super) fn saved_calibration(
         &self,
         database: &str,
         rows: &[PaidRow],
-    ) -> Option<CalibrationReport> {
+    ) -> Option<ProviderCalibrationReport> {
         let bytes = fs::read(self.calibration_file(database)?).ok()?;
         let saved: SavedCalibration = serde_json::from_slice(&bytes).ok()?;
-        let is_ours = rows.iter().any(|row| saved.rows.contains(&identity(row)));
-        Some(saved.report).filter(|report| is_ours && report.is_current(clock::now()))
+        let is_ours = rows
+            .iter()
+            .any(|row| saved.rows.contains(&paid_row_hash(row)));
+        Some(saved.report).filter(|report| is_ours && report.is_still_valid(clock::now()))
     }
 
-    pub(super) fn save_calibration(&self, report: &CalibrationReport, rows: &[PaidRow]) {
+    pub(super) fn save_calibration(&self, report: &ProviderCalibrationReport, rows: &[PaidRow]) {
         let Some(file) = self.calibration_file(&report.database) else {
             return;
         };
         let saved = SavedCalibration {
             report: report.clone(),
-            rows: rows.iter().map(identity).collect(),
+            rows: rows.iter().map(paid_row_hash).collect(),
         };
         // Without the file, the next command calibrates again and says if the provider refuses that.
-        let _ = write(&file, &saved);
+        let _ = write_calibration_atomically(&file, &saved);
     }
 }
 
-fn hash<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
-    hex(&Sha256::digest(key_text(parts)))
+fn hash_text_parts<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
+    encode_hex(&Sha256::digest(join_length_prefixed(parts)))
 }
 
-fn identity(row: &PaidRow) -> String {
+fn paid_row_hash(row: &PaidRow) -> String {
     let created_at = row.created_at.to_rfc3339();
-    let columns = LinkColumn::VARIANTS.iter();
-    let values = columns.map(|column| row.value(*column).unwrap_or_default());
-    hash(values.chain([created_at.as_str()]))
+    let columns = ChargeLinkColumn::VARIANTS.iter();
+    let values = columns.map(|column| row.link_column_value(*column).unwrap_or_default());
+    hash_text_parts(values.chain([created_at.as_str()]))
 }
 
-/// Replaces the file at once, so that another command never reads a part of it.
-fn write(file: &Path, saved: &SavedCalibration) -> io::Result<()> {
+/// Replaces the calibration file atomically, so that another command never reads a partial file.
+fn write_calibration_atomically(file: &Path, saved: &SavedCalibration) -> io::Result<()> {
     let directory = file.parent().ok_or(io::ErrorKind::NotFound)?;
     DirBuilder::new()
         .recursive(true)

@@ -2,52 +2,66 @@
 
 use payments::evidence::Mode;
 
-use super::{headers, one_of, optional_text, required, text, value};
-use crate::auth::{Auth, Scheme};
+use super::{
+    headers, optional_text, parse_keyword, parse_optional_value, parse_plain_text,
+    parse_required_value,
+};
+use crate::auth::{Auth, ProviderAuthScheme};
 use crate::declared::Section;
-use crate::fixed::{Login, StatusQuery};
+use crate::fixed::{SignedStatusQuery, TokenLoginKind};
 
-const SCHEMES: [(&str, Scheme); 7] = [
-    ("header", Scheme::Header),
-    ("basic", Scheme::Basic),
-    ("paypal", Scheme::Login(Login::PayPal)),
-    ("airwallex", Scheme::Login(Login::Airwallex)),
-    ("vnpay", Scheme::Signed(StatusQuery::VnPay)),
-    ("momo", Scheme::Signed(StatusQuery::MoMo)),
-    ("zalopay", Scheme::Signed(StatusQuery::ZaloPay)),
+const AUTH_SCHEME_KEYWORDS: [(&str, ProviderAuthScheme); 7] = [
+    ("header", ProviderAuthScheme::Header),
+    ("basic", ProviderAuthScheme::Basic),
+    ("paypal", ProviderAuthScheme::Login(TokenLoginKind::PayPal)),
+    (
+        "airwallex",
+        ProviderAuthScheme::Login(TokenLoginKind::Airwallex),
+    ),
+    (
+        "vnpay",
+        ProviderAuthScheme::Signed(SignedStatusQuery::VnPay),
+    ),
+    ("momo", ProviderAuthScheme::Signed(SignedStatusQuery::MoMo)),
+    (
+        "zalopay",
+        ProviderAuthScheme::Signed(SignedStatusQuery::ZaloPay),
+    ),
 ];
 
-pub fn read(mut section: Section<'_>) -> Auth {
+pub fn parse_auth_section(mut section: Section<'_>) -> Auth {
     let header = optional_text(&mut section, "header");
     let auth = Auth {
-        scheme: value(&mut section, "scheme", |word| one_of(word, &SCHEMES)),
-        variable: required(&mut section, "env", text),
+        scheme: parse_optional_value(&mut section, "scheme", |word| {
+            parse_keyword(word, &AUTH_SCHEME_KEYWORDS)
+        }),
+        variable: parse_required_value(&mut section, "env", parse_plain_text),
         user_variable: optional_text(&mut section, "user_env"),
-        user_header: value(&mut section, "user_header", |name| {
-            headers::free_name(name, header.as_deref()).map(|_| Some(name.to_owned()))
+        user_header: parse_optional_value(&mut section, "user_header", |name| {
+            headers::validate_header_name(name, header.as_deref()).map(|_| Some(name.to_owned()))
         }),
         header: header.unwrap_or_else(|| "Authorization".to_owned()),
-        prefix: value(&mut section, "prefix", text),
-        refused: section.parsed_texts("refuse", text),
+        prefix: parse_optional_value(&mut section, "prefix", parse_plain_text),
+        refused: section.parse_string_list("refuse", parse_plain_text),
         modes: [("live", Mode::Live), ("test", Mode::Test)]
             .into_iter()
             .flat_map(|(key, mode)| {
-                section.parsed_texts(key, |prefix| Ok((mode, prefix.to_owned())))
+                section.parse_string_list(key, |prefix| Ok((mode, prefix.to_owned())))
             })
             .collect(),
         warning: optional_text(&mut section, "warning"),
     };
-    let needs_user = auth.takes_user() && auth.scheme != Scheme::Basic;
+    let needs_user = auth.accepts_second_credential() && auth.scheme != ProviderAuthScheme::Basic;
     let mistake = match auth.user_variable {
         None if needs_user => Some("this scheme needs a second credential; name it in `user_env`"),
-        Some(_) if !auth.takes_user() => {
+        Some(_) if !auth.accepts_second_credential() => {
             Some("`user_env` would not be sent; set `user_header`, or scheme = \"basic\"")
         }
         None | Some(_) => None,
     };
     if let Some(mistake) = mistake {
-        section.wrong(&section.place(), mistake);
+        section.report_error(&section.source_span(), mistake);
     }
-    section.close();
+    section.report_unknown_keys();
     auth
 }

@@ -1,36 +1,36 @@
 //! Parses `[capacity]`: how fast a provider may be asked, and how it searches for several ids.
 
 use super::super::declared::Section;
-use super::super::pace::{AnyOf, Capacity};
-use super::{required, text};
+use super::super::pace::{MultiIdSearchSyntax, ProviderRequestCapacity};
+use super::{parse_plain_text, parse_required_value};
 
-pub fn read(mut section: Section<'_>) -> Capacity {
-    let capacity = Capacity {
-        requests_per_second: count(&mut section, "requests_per_second"),
-        searches_per_second: count(&mut section, "searches_per_second"),
-        any_of: section.section("any_of").map(any_of),
+pub fn parse_capacity_section(mut section: Section<'_>) -> ProviderRequestCapacity {
+    let capacity = ProviderRequestCapacity {
+        requests_per_second: parse_bounded_count(&mut section, "requests_per_second"),
+        searches_per_second: parse_bounded_count(&mut section, "searches_per_second"),
+        any_of: section.read_subtable("any_of").map(parse_multi_id_search),
     };
-    section.close();
+    section.report_unknown_keys();
     capacity
 }
 
-fn any_of(mut section: Section<'_>) -> AnyOf {
-    section.require("most");
-    let any_of = AnyOf {
-        parameter: required(&mut section, "parameter", text),
-        separator: required(&mut section, "separator", text),
-        most: count(&mut section, "most").unwrap_or(1),
+fn parse_multi_id_search(mut section: Section<'_>) -> MultiIdSearchSyntax {
+    section.require_key("most");
+    let any_of = MultiIdSearchSyntax {
+        parameter: parse_required_value(&mut section, "parameter", parse_plain_text),
+        separator: parse_required_value(&mut section, "separator", parse_plain_text),
+        most: parse_bounded_count(&mut section, "most").unwrap_or(1),
     };
-    section.close();
+    section.report_unknown_keys();
     any_of
 }
 
-pub fn count(section: &mut Section<'_>, key: &'static str) -> Option<usize> {
-    let found = section.number(key)?;
+pub fn parse_bounded_count(section: &mut Section<'_>, key: &'static str) -> Option<usize> {
+    let found = section.read_number(key)?;
     let count = usize::try_from(*found.get_ref()).ok();
     let count = count.filter(|count| (1..=1_000).contains(count));
     if count.is_none() {
-        section.wrong(&found.span(), format!("`{key}` must be from 1 to 1000"));
+        section.report_error(&found.span(), format!("`{key}` must be from 1 to 1000"));
     }
     count
 }

@@ -1,44 +1,48 @@
 //! Reads `[events]` of an adapter.
 
-use super::{pointer, required, text};
+use super::{optional_json_pointer, parse_plain_text, parse_required_value};
 use crate::declared::Section;
-use crate::events::{Events, PaidType};
-use crate::json::Pointer;
-use crate::template::Template;
+use crate::events::{EventListSettings, PaidEventType};
+use crate::json::JsonPointer;
+use crate::template::RequestPathTemplate;
 
-pub(super) fn read(mut section: Section<'_>) -> Events {
-    section.require("charge");
-    section.require("paid");
-    let events = Events {
-        path: required(&mut section, "path", list_by_time),
-        type_parameter: required(&mut section, "type_parameter", text),
-        page_parameter: required(&mut section, "page_parameter", text),
-        items: required(&mut section, "items", Pointer::parse),
-        more: required(&mut section, "more", Pointer::parse),
-        id: required(&mut section, "id", Pointer::parse),
-        kind: required(&mut section, "type", Pointer::parse),
-        charge: section.parsed_texts("charge", Pointer::parse),
-        undelivered: pointer(&mut section, "undelivered"),
-        paid: section.sections("paid").into_iter().map(paid).collect(),
-        resend: section.text("resend").map(toml::Spanned::into_inner),
+pub(super) fn parse_events_section(mut section: Section<'_>) -> EventListSettings {
+    section.require_key("charge");
+    section.require_key("paid");
+    let events = EventListSettings {
+        path: parse_required_value(&mut section, "path", parse_event_list_path),
+        type_parameter: parse_required_value(&mut section, "type_parameter", parse_plain_text),
+        page_parameter: parse_required_value(&mut section, "page_parameter", parse_plain_text),
+        items: parse_required_value(&mut section, "items", JsonPointer::parse),
+        more: parse_required_value(&mut section, "more", JsonPointer::parse),
+        id: parse_required_value(&mut section, "id", JsonPointer::parse),
+        kind: parse_required_value(&mut section, "type", JsonPointer::parse),
+        charge: section.parse_string_list("charge", JsonPointer::parse),
+        undelivered: optional_json_pointer(&mut section, "undelivered"),
+        paid: section
+            .read_table_list("paid")
+            .into_iter()
+            .map(parse_paid_event_type)
+            .collect(),
+        resend: section.read_string("resend").map(toml::Spanned::into_inner),
     };
-    section.close();
+    section.report_unknown_keys();
     events
 }
 
-fn list_by_time(path: &str) -> Result<Template, String> {
-    let template = Template::parse(path)?;
-    if template.ids().next().is_some() {
+fn parse_event_list_path(path: &str) -> Result<RequestPathTemplate, String> {
+    let template = RequestPathTemplate::parse(path)?;
+    if template.id_placeholders().next().is_some() {
         return Err("events are listed by time: use {from} and {to}, and no id".to_owned());
     }
     Ok(template)
 }
 
-fn paid(mut section: Section<'_>) -> PaidType {
-    let paid = PaidType {
-        kind: required(&mut section, "type", text),
-        id_prefix: required(&mut section, "id_prefix", text),
+fn parse_paid_event_type(mut section: Section<'_>) -> PaidEventType {
+    let paid = PaidEventType {
+        kind: parse_required_value(&mut section, "type", parse_plain_text),
+        id_prefix: parse_required_value(&mut section, "id_prefix", parse_plain_text),
     };
-    section.close();
+    section.report_unknown_keys();
     paid
 }

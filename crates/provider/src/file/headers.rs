@@ -6,25 +6,25 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use super::super::declared::Section;
 
 /// Headers that control the connection, the authentication or the response format.
-const TAKEN: &str = "accept authorization connection content-length cookie host proxy-authorization transfer-encoding \
+const RESERVED_HEADERS: &str = "accept authorization connection content-length cookie host proxy-authorization transfer-encoding \
     upgrade user-agent";
 
 /// Parses `[headers]`. `secret` is the name of the header that carries the secret.
-pub fn read(mut section: Section<'_>, secret: Option<&str>) -> HeaderMap {
+pub fn parse_headers(mut section: Section<'_>, secret: Option<&str>) -> HeaderMap {
     let mut headers = HeaderMap::new();
-    for (name, value) in section.rest("a text in quotes", |value| {
+    for (name, value) in section.read_remaining_values("a text in quotes", |value| {
         value.as_str().map(str::to_owned)
     }) {
         let place = name.span();
         match (
-            free_name(name.get_ref(), secret),
+            validate_header_name(name.get_ref(), secret),
             HeaderValue::from_str(&value),
         ) {
             (Ok(name), Ok(value)) => {
                 headers.insert(name, value);
             }
-            (Err(why), _) => section.wrong(&place, why),
-            (Ok(_), Err(_)) => section.wrong(
+            (Err(why), _) => section.report_error(&place, why),
+            (Ok(_), Err(_)) => section.report_error(
                 &place,
                 "the header's value contains characters that cannot be sent, such as a line \
                  break",
@@ -35,10 +35,10 @@ pub fn read(mut section: Section<'_>, secret: Option<&str>) -> HeaderMap {
 }
 
 /// Checks that a file or a configuration may set this header.
-pub fn free_name(name: &str, secret: Option<&str>) -> Result<HeaderName, String> {
+pub fn validate_header_name(name: &str, secret: Option<&str>) -> Result<HeaderName, String> {
     let name = name.to_ascii_lowercase();
     // Some servers take the HTTP method from headers such as X-HTTP-Method-Override.
-    if TAKEN.split(' ').any(|taken| taken == name)
+    if RESERVED_HEADERS.split(' ').any(|taken| taken == name)
         || name.contains("method")
         || secret.is_some_and(|secret| secret.eq_ignore_ascii_case(&name))
     {

@@ -2,193 +2,214 @@
 //! result proves anything.
 
 use super::super::adapter::{
-    Consistency, Cursor, Detail, LookUp, NoSuchObject, Paging, Proof, Shape, Sorting, Support,
-    Usage,
+    Cursor, FilterSupport, ListedChargeDetail, LookUp, LookUpConsistency, LookUpResponseShape,
+    LookUpUsage, NotFoundPattern, NotFoundProof, Paging, TimeListFiltering,
 };
-use super::super::auth::{Auth, Scheme};
-use super::super::declared::{Placed, Section};
-use super::super::json::Pointer;
-use super::super::object::ObjectKind;
-use super::super::template::{Id, Template, Values};
+use super::super::auth::{Auth, ProviderAuthScheme};
+use super::super::declared::{Section, WithSourceSpan};
+use super::super::json::JsonPointer;
+use super::super::object::ProviderObjectKind;
+use super::super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
 use super::{
-    duration, headers, one_of, optional_text, pointer, required, state, switch, text, value,
+    headers, optional_duration, optional_json_pointer, optional_text, parse_keyword,
+    parse_optional_value, parse_plain_text, parse_required_value, state,
+    value_if_boolean_key_matches,
 };
 
 /// Parses `not_found`, which is one table or several.
-pub fn no_such_objects(parent: &mut Section<'_>) -> Vec<NoSuchObject> {
-    let sections = parent.one_or_more("not_found");
-    sections.into_iter().map(no_such_object).collect()
+pub fn parse_not_found_patterns(parent: &mut Section<'_>) -> Vec<NotFoundPattern> {
+    let sections = parent.read_one_or_more_tables("not_found");
+    sections.into_iter().map(parse_not_found_pattern).collect()
 }
 
-fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
+fn parse_not_found_pattern(mut section: Section<'_>) -> NotFoundPattern {
     let status = section
-        .number("status")
+        .read_number("status")
         .and_then(|found| u16::try_from(found.into_inner()).ok())
         .unwrap_or_default();
     if !(400..500).contains(&status) && status != 200 {
-        section.wrong(
-            &section.place(),
+        section.report_error(
+            &section.source_span(),
             "`status` must be an HTTP status such as 404",
         );
     }
-    let code = pointer(&mut section, "pointer").zip(optional_text(&mut section, "value"));
-    if switch(&mut section, "empty", true, true) == code.is_some() {
-        section.wrong(
-            &section.place(),
+    let code =
+        optional_json_pointer(&mut section, "pointer").zip(optional_text(&mut section, "value"));
+    if value_if_boolean_key_matches(&mut section, "empty", true, true) == code.is_some() {
+        section.report_error(
+            &section.source_span(),
             "give `pointer` and `value` of the provider's error code, or else empty = true",
         );
     }
-    let proof = switch(&mut section, "proof", false, Proof::None);
-    section.close();
-    NoSuchObject {
+    let proof = value_if_boolean_key_matches(&mut section, "proof", false, NotFoundProof::None);
+    section.report_unknown_keys();
+    NotFoundPattern {
         status,
         code,
         proof,
     }
 }
 
-/// Whether a section finds charges, or lists their refunds and disputes.
+/// Whether a look-up section of an adapter file finds charges, or lists their refunds and disputes.
 #[derive(Debug, Clone, Copy)]
-pub enum Purpose {
+pub enum LookUpPurpose {
     Charges,
     Changes,
 }
 
 /// Parses one `[[lookup]]`. `absent` is the adapter's top-level `not_found`.
-pub fn read(
+pub fn parse_look_up(
     mut section: Section<'_>,
-    absent: &[NoSuchObject],
-    objects: &[ObjectKind],
+    absent: &[NotFoundPattern],
+    objects: &[ProviderObjectKind],
     auth: Option<&Auth>,
-    purpose: Purpose,
+    purpose: LookUpPurpose,
 ) -> LookUp {
-    const MATCHES: [(&str, Option<Id>); 5] = [
-        ("ref", Some(Id::ProviderRef)),
-        ("key", Some(Id::ProviderKey)),
-        ("reference", Some(Id::Payment)),
-        ("order", Some(Id::Order)),
+    const MATCHED_ID_KEYWORDS: [(&str, Option<LookUpIdKind>); 5] = [
+        ("ref", Some(LookUpIdKind::ProviderRef)),
+        ("key", Some(LookUpIdKind::ProviderKey)),
+        ("reference", Some(LookUpIdKind::Payment)),
+        ("order", Some(LookUpIdKind::Order)),
         ("any", None),
     ];
-    const USAGES: [(&str, Usage); 4] = [
-        ("always", Usage::Always),
-        ("if_used", Usage::IfUsed),
-        ("reconciliation_too", Usage::ReconciliationToo),
-        ("lookups_only", Usage::LookUpsOnly),
+    const LOOK_UP_USAGE_KEYWORDS: [(&str, LookUpUsage); 4] = [
+        ("always", LookUpUsage::Always),
+        ("if_used", LookUpUsage::IfUsed),
+        ("reconciliation_too", LookUpUsage::ReconciliationToo),
+        ("lookups_only", LookUpUsage::LookUpsOnly),
     ];
-    const VALUES: [(&str, Values); 4] = [
-        ("any", Values::Any),
-        ("plain", Values::Plain),
-        ("digits", Values::Digits),
-        ("hex", Values::Hex),
+    const ALLOWED_ID_CHARACTER_KEYWORDS: [(&str, AllowedIdCharacters); 4] = [
+        ("any", AllowedIdCharacters::Any),
+        ("plain", AllowedIdCharacters::Plain),
+        ("digits", AllowedIdCharacters::Digits),
+        ("hex", AllowedIdCharacters::Hex),
     ];
-    let scheme = auth.map_or(Scheme::Header, |auth| auth.scheme);
+    let scheme = auth.map_or(ProviderAuthScheme::Header, |auth| auth.scheme);
     let secret_header = auth.map(|auth| auth.header.as_str());
-    let name = required(&mut section, "name", text);
-    let sorting = switch(&mut section, "newest_first", true, Sorting::NewestFirst);
-    let sorting = if switch(&mut section, "unfiltered", true, true) {
-        Sorting::Unsorted
+    let name = parse_required_value(&mut section, "name", parse_plain_text);
+    let sorting = value_if_boolean_key_matches(
+        &mut section,
+        "newest_first",
+        true,
+        TimeListFiltering::NewestFirst,
+    );
+    let sorting = if value_if_boolean_key_matches(&mut section, "unfiltered", true, true) {
+        TimeListFiltering::Unsorted
     } else {
         sorting
     };
-    let path = path(&mut section, scheme, sorting);
-    section.require("match");
-    let matched = section.parsed("match", |word| one_of(word, &MATCHES));
+    let path = parse_path_template(&mut section, scheme, sorting);
+    section.require_key("match");
+    let matched = section.parse_string("match", |word| parse_keyword(word, &MATCHED_ID_KEYWORDS));
     if let (Some(path), Some(matched)) = (&path, &matched)
-        && matched.get_ref().is_none() != path.get_ref().ids().next().is_none()
+        && matched.get_ref().is_none() != path.get_ref().id_placeholders().next().is_none()
     {
-        section.wrong(
+        section.report_error(
             &matched.span(),
             "\"any\" is for a list by time, whose path has {from} and {to} and no id",
         );
     }
-    let own_absent = no_such_objects(&mut section);
-    let shape = shape(&mut section);
+    let own_absent = parse_not_found_patterns(&mut section);
+    let shape = parse_response_shape(&mut section);
     // The top-level `not_found` applies to look-ups of one object. A list reports absence by being
     // empty.
-    let absent = if own_absent.is_empty() && shape == Shape::One {
+    let absent = if own_absent.is_empty() && shape == LookUpResponseShape::One {
         absent.to_vec()
     } else {
         own_absent
     };
     let optional = section
-        .typed("optional", "true or false", toml::de::DeValue::as_bool)
+        .read_typed_value("optional", "true or false", toml::de::DeValue::as_bool)
         .filter(|optional| *optional.get_ref());
     let mut look_up = LookUp {
         name,
-        object: value(&mut section, "object", |name| {
+        object: parse_optional_value(&mut section, "object", |name| {
             let known = objects.iter().any(|object| object.name == name);
             known
                 .then(|| name.to_owned())
                 .ok_or_else(|| format!("there is no section [objects.{name:?}]"))
         }),
-        usage: value(&mut section, "use", |word| one_of(word, &USAGES)),
+        usage: parse_optional_value(&mut section, "use", |word| {
+            parse_keyword(word, &LOOK_UP_USAGE_KEYWORDS)
+        }),
         path: path.map(toml::Spanned::into_inner).unwrap_or_default(),
-        values: value(&mut section, "values", |word| one_of(word, &VALUES)),
+        values: parse_optional_value(&mut section, "values", |word| {
+            parse_keyword(word, &ALLOWED_ID_CHARACTER_KEYWORDS)
+        }),
         shape,
-        item: pointer(&mut section, "item").unwrap_or_default(),
-        only: section.section("only").map(state::condition),
+        item: optional_json_pointer(&mut section, "item").unwrap_or_default(),
+        only: section.read_subtable("only").map(state::parse_condition),
         sorting,
-        lag: duration(&mut section, "lag").unwrap_or_default(),
-        longest_period: duration(&mut section, "longest_period"),
-        detail: switch(&mut section, "abridged", true, Detail::Abridged),
-        matched: matched.map_or(Some(Id::ProviderRef), toml::Spanned::into_inner),
-        consistency: required(&mut section, "consistency", |word| {
-            one_of(
+        lag: optional_duration(&mut section, "lag").unwrap_or_default(),
+        longest_period: optional_duration(&mut section, "longest_period"),
+        detail: value_if_boolean_key_matches(
+            &mut section,
+            "abridged",
+            true,
+            ListedChargeDetail::Abridged,
+        ),
+        matched: matched.map_or(Some(LookUpIdKind::ProviderRef), toml::Spanned::into_inner),
+        consistency: parse_required_value(&mut section, "consistency", |word| {
+            parse_keyword(
                 word,
                 &[
-                    ("strong", Consistency::Strong),
-                    ("search", Consistency::Search),
+                    ("strong", LookUpConsistency::Strong),
+                    ("search", LookUpConsistency::Search),
                 ],
             )
         }),
         support: optional
             .as_ref()
-            .map_or(Support::Declared, |_| Support::Optional),
+            .map_or(FilterSupport::Declared, |_| FilterSupport::Optional),
         absent,
         location_parameter: optional_text(&mut section, "location_parameter"),
         headers: section
-            .section("headers")
-            .map(|section| headers::read(section, secret_header))
+            .read_subtable("headers")
+            .map(|section| headers::parse_headers(section, secret_header))
             .unwrap_or_default(),
     };
-    if let Some(optional) = optional.filter(|_| !may_be_optional(&look_up, purpose)) {
-        section.wrong(
+    if let Some(optional) = optional.filter(|_| !may_look_up_be_optional(&look_up, purpose)) {
+        section.report_error(
             &optional.span(),
             "only a look-up of another `object`, or a list by \"key\" or \"order\" with \
              consistency = \"search\" can be optional",
         );
     }
-    check_period(&look_up, &section);
-    if matches!(scheme, Scheme::Signed(_)) {
-        make_status_query(&mut look_up, &section);
+    validate_period_list_settings(&look_up, &section);
+    if matches!(scheme, ProviderAuthScheme::Signed(_)) {
+        configure_as_status_query(&mut look_up, &section);
     }
-    section.close();
+    section.report_unknown_keys();
     look_up
 }
 
-fn may_be_optional(look_up: &LookUp, purpose: Purpose) -> bool {
-    let is_search = look_up.shape != Shape::One && look_up.consistency == Consistency::Search;
+fn may_look_up_be_optional(look_up: &LookUp, purpose: LookUpPurpose) -> bool {
+    let is_search = look_up.shape != LookUpResponseShape::One
+        && look_up.consistency == LookUpConsistency::Search;
     match (purpose, look_up.matched) {
-        (Purpose::Changes, _) | (_, Some(Id::ProviderKey | Id::Order)) => is_search,
-        (Purpose::Charges, Some(Id::ProviderRef)) => {
-            look_up.shape == Shape::One && !look_up.object.is_empty()
+        (LookUpPurpose::Changes, _)
+        | (_, Some(LookUpIdKind::ProviderKey | LookUpIdKind::Order)) => is_search,
+        (LookUpPurpose::Charges, Some(LookUpIdKind::ProviderRef)) => {
+            look_up.shape == LookUpResponseShape::One && !look_up.object.is_empty()
         }
-        (Purpose::Charges, Some(Id::Payment)) => is_search && !look_up.object.is_empty(),
-        (Purpose::Charges, None) => false,
+        (LookUpPurpose::Charges, Some(LookUpIdKind::Payment)) => {
+            is_search && !look_up.object.is_empty()
+        }
+        (LookUpPurpose::Charges, None) => false,
     }
 }
 
-/// Reports the mistakes in the keys that only a list by time has.
-fn check_period(look_up: &LookUp, section: &Section<'_>) {
+/// Reports mistakes in the adapter settings that apply only to a look-up that lists charges by time.
+fn validate_period_list_settings(look_up: &LookUp, section: &Section<'_>) {
     if look_up.location_parameter.is_some() && look_up.matched.is_some() {
-        section.wrong(
-            &section.place(),
+        section.report_error(
+            &section.source_span(),
             "`location_parameter` is for a list with match = \"any\"",
         );
     }
-    if look_up.sorting != Sorting::Filtered && look_up.matched.is_some() {
-        section.wrong(
-            &section.place(),
+    if look_up.sorting != TimeListFiltering::Filtered && look_up.matched.is_some() {
+        section.report_error(
+            &section.source_span(),
             "`unfiltered` or `newest_first` is for a list with match = \"any\"",
         );
     }
@@ -196,77 +217,93 @@ fn check_period(look_up: &LookUp, section: &Section<'_>) {
         .longest_period
         .is_some_and(|period| period.0 < 3_600)
     {
-        section.wrong(&section.place(), "`longest_period` must be at least 1 hour");
+        section.report_error(
+            &section.source_span(),
+            "`longest_period` must be at least 1 hour",
+        );
     }
 }
 
-fn path(section: &mut Section<'_>, scheme: Scheme, sorting: Sorting) -> Option<Placed<Template>> {
-    if matches!(scheme, Scheme::Signed(_)) {
-        section.refuse(
+fn parse_path_template(
+    section: &mut Section<'_>,
+    scheme: ProviderAuthScheme,
+    sorting: TimeListFiltering,
+) -> Option<WithSourceSpan<RequestPathTemplate>> {
+    if matches!(scheme, ProviderAuthScheme::Signed(_)) {
+        section.reject_key(
             "path",
             "the status query of this scheme has a fixed path. Remove the line",
         );
         return None;
     }
-    if !section.has("path") {
-        section.wrong(
-            &section.place(),
+    if !section.has_unread_key("path") {
+        section.report_error(
+            &section.source_span(),
             "a look-up needs `path`, such as \"/payments/{provider_ref}\"",
         );
     }
-    section.parsed(
+    section.parse_string(
         "path",
         match sorting {
-            Sorting::Filtered => Template::parse,
-            Sorting::NewestFirst | Sorting::Unsorted => Template::parse_unfiltered,
+            TimeListFiltering::Filtered => RequestPathTemplate::parse,
+            TimeListFiltering::NewestFirst | TimeListFiltering::Unsorted => {
+                RequestPathTemplate::parse_without_requiring_filter
+            }
         },
     )
 }
 
-fn make_status_query(look_up: &mut LookUp, section: &Section<'_>) {
+fn configure_as_status_query(look_up: &mut LookUp, section: &Section<'_>) {
     match look_up.matched {
-        Some(id) if id != Id::ProviderRef && look_up.shape == Shape::One => {
-            look_up.path = Template::of(id);
-            look_up.values = Values::Signed;
+        Some(id)
+            if id != LookUpIdKind::ProviderRef && look_up.shape == LookUpResponseShape::One =>
+        {
+            look_up.path = RequestPathTemplate::from_single_id(id);
+            look_up.values = AllowedIdCharacters::Signed;
         }
-        Some(_) | None => section.wrong(
-            &section.place(),
+        Some(_) | None => section.report_error(
+            &section.source_span(),
             "a status query has answer = \"one\" and matches \"reference\", \"order\" or \"key\"",
         ),
     }
 }
 
-fn shape(section: &mut Section<'_>) -> Shape {
-    let is_list = required(section, "answer", |word| {
-        one_of(word, &[("one", false), ("list", true)])
+fn parse_response_shape(section: &mut Section<'_>) -> LookUpResponseShape {
+    let is_list = parse_required_value(section, "answer", |word| {
+        parse_keyword(word, &[("one", false), ("list", true)])
     });
-    let items = pointer(section, "items");
-    let paging = section.section("paging").map(paging);
+    let items = optional_json_pointer(section, "items");
+    let paging = section.read_subtable("paging").map(parse_paging);
     if !is_list {
-        return Shape::One;
+        return LookUpResponseShape::One;
     }
     if items.is_none() {
-        section.wrong(&section.place(), "a list needs `items`, such as \"/data\"");
+        section.report_error(
+            &section.source_span(),
+            "a list needs `items`, such as \"/data\"",
+        );
     }
-    Shape::List {
+    LookUpResponseShape::List {
         items: items.unwrap_or_default(),
         paging,
     }
 }
 
-pub fn paging(mut section: Section<'_>) -> Paging {
-    let more = pointer(&mut section, "more");
-    let parameter = required(&mut section, "parameter", text);
-    let total = pointer(&mut section, "total");
-    let size = section.number("size").map(toml::Spanned::into_inner);
-    let first = section.number("first").map_or(1, toml::Spanned::into_inner);
-    let is_link = switch(&mut section, "link", true, true);
-    section.require("cursor");
-    let cursor = section.parsed("cursor", |word| match word {
+pub fn parse_paging(mut section: Section<'_>) -> Paging {
+    let more = optional_json_pointer(&mut section, "more");
+    let parameter = parse_required_value(&mut section, "parameter", parse_plain_text);
+    let total = optional_json_pointer(&mut section, "total");
+    let size = section.read_number("size").map(toml::Spanned::into_inner);
+    let first = section
+        .read_number("first")
+        .map_or(1, toml::Spanned::into_inner);
+    let is_link = value_if_boolean_key_matches(&mut section, "link", true, true);
+    section.require_key("cursor");
+    let cursor = section.parse_string("cursor", |word| match word {
         "last_ref" => Ok(Cursor::LastRef),
         "offset" => Ok(Cursor::Offset),
         "page" => Ok(Cursor::Page { first }),
-        pointer => Pointer::parse(pointer)
+        pointer => JsonPointer::parse(pointer)
             .map(if is_link { Cursor::InLink } else { Cursor::At })
             .map_err(|_| "must be \"last_ref\", \"offset\", \"page\" or a JSON pointer".to_owned()),
     });
@@ -274,12 +311,12 @@ pub fn paging(mut section: Section<'_>) -> Paging {
         .as_ref()
         .filter(|found| more.is_none() && size.is_none() && found.get_ref() == &Cursor::LastRef)
     {
-        section.wrong(
+        section.report_error(
             &found.span(),
             "\"last_ref\" needs `more` or `size`, because nothing else shows where the list ends",
         );
     }
-    section.close();
+    section.report_unknown_keys();
     Paging {
         more,
         cursor: cursor.map_or(Cursor::LastRef, toml::Spanned::into_inner),

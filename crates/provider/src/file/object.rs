@@ -1,104 +1,131 @@
 //! Parses the description of one kind of object: the top level of an adapter file, or one
 //! `[objects.NAME]`.
 
-use super::super::dashboard::{Address, Dashboard};
+use super::super::dashboard::{DashboardUrlTemplate, DashboardUrls};
 use super::super::declared::Section;
-use super::super::json::Pointer;
+use super::super::json::JsonPointer;
 use super::super::object::{
-    EntryRequest, Extent, Fields, FollowUp, ObjectKind, ObjectRole, Parent, ParentList, Payments,
-    PaymentsRoute, RelatedList, Topic,
+    CheckoutPaymentsForm, CheckoutPaymentsSource, FullRefundOrDisputeRequest, ObjectFieldPointers,
+    ParentObjectListRequest, ParentObjectLookUp, ProviderObjectKind, ProviderObjectRole,
+    RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes, RelatedObjectsRequest,
 };
-use super::super::refund_list::RefundList;
-use super::super::template::Template;
-use super::look_up::{no_such_objects, paging};
-use super::{one_of, optional_text, pointer, required, required_section, state, text, value};
+use super::super::refund_list::RefundListSettings;
+use super::super::template::RequestPathTemplate;
+use super::look_up::{parse_not_found_patterns, parse_paging};
+use super::{
+    optional_json_pointer, optional_text, parse_keyword, parse_optional_value, parse_plain_text,
+    parse_required_value, required_section, state,
+};
 
-pub fn main(section: &mut Section<'_>) -> ObjectKind {
-    common(section, &["status", "amount"])
+pub fn main(section: &mut Section<'_>) -> ProviderObjectKind {
+    parse_common_object_keys(section, &["status", "amount"])
 }
 
-/// Reads the keys that the main object and the others have in common.
-fn common(section: &mut Section<'_>, required_fields: &[&str]) -> ObjectKind {
-    ObjectKind {
-        prefixes: section.parsed_texts("prefixes", |prefix| match prefix {
+/// Parses the adapter settings that all kinds of provider object have in common.
+fn parse_common_object_keys(
+    section: &mut Section<'_>,
+    required_fields: &[&str],
+) -> ProviderObjectKind {
+    ProviderObjectKind {
+        prefixes: section.parse_string_list("prefixes", |prefix| match prefix {
             "" => Err("a prefix cannot be empty".to_owned()),
             prefix => Ok(prefix.to_owned()),
         }),
-        parent: section.section("parent").map(parent),
-        dashboard: dashboard(section),
+        parent: section.read_subtable("parent").map(parse_parent_section),
+        dashboard: parse_dashboard_urls(section),
         fields: required_section(section, "fields")
-            .map(|section| fields(section, required_fields))
+            .map(|section| parse_object_fields(section, required_fields))
             .unwrap_or_default(),
         words: required_section(section, "status")
-            .map(state::status_classes)
+            .map(state::parse_status_classes)
             .unwrap_or_default(),
         states: section
-            .sections("state")
+            .read_table_list("state")
             .into_iter()
-            .filter_map(state::read)
+            .filter_map(state::parse_multi_field_status_rule)
             .collect(),
-        disputes: section.section("disputes").map(related_list),
-        follow_up: section.section("follow_up").map(follow_up),
-        refund_list: section.section("refund_list").map(refund_list),
-        ..ObjectKind::default()
+        disputes: section
+            .read_subtable("disputes")
+            .map(parse_related_objects_request),
+        follow_up: section
+            .read_subtable("follow_up")
+            .map(parse_refund_or_dispute_look_up),
+        refund_list: section.read_subtable("refund_list").map(parse_refund_list),
+        ..ProviderObjectKind::default()
     }
 }
 
-pub fn named(name: String, mut section: Section<'_>) -> ObjectKind {
-    const ROLES: [(&str, ObjectRole); 2] = [
-        ("charge", ObjectRole::Charge),
-        ("wrapper", ObjectRole::Wrapper),
+pub fn parse_object_kind_section(name: String, mut section: Section<'_>) -> ProviderObjectKind {
+    const OBJECT_ROLE_KEYWORDS: [(&str, ProviderObjectRole); 2] = [
+        ("charge", ProviderObjectRole::Charge),
+        ("wrapper", ProviderObjectRole::Wrapper),
     ];
-    section.require("prefixes");
-    let role = value(&mut section, "role", |word| one_of(word, &ROLES));
-    let has_fields = section.has("fields");
-    let routes = section.one_or_more("payments");
-    let object = ObjectKind {
+    section.require_key("prefixes");
+    let role = parse_optional_value(&mut section, "role", |word| {
+        parse_keyword(word, &OBJECT_ROLE_KEYWORDS)
+    });
+    let has_fields = section.has_unread_key("fields");
+    let routes = section.read_one_or_more_tables("payments");
+    let object = ProviderObjectKind {
         name,
-        of_charge: section.section("of_charge").map(related_list),
-        payments: routes.into_iter().filter_map(payments_route).collect(),
+        of_charge: section
+            .read_subtable("of_charge")
+            .map(parse_related_objects_request),
+        payments: routes
+            .into_iter()
+            .filter_map(parse_checkout_payments_source)
+            .collect(),
         role,
-        ..common(&mut section, &[])
+        ..parse_common_object_keys(&mut section, &[])
     };
-    let Fields { status, amount, .. } = &object.fields;
-    if role == ObjectRole::Charge && has_fields && (status.is_none() || amount.is_none()) {
-        section.wrong(
-            &section.place(),
+    let ObjectFieldPointers { status, amount, .. } = &object.fields;
+    if role == ProviderObjectRole::Charge && has_fields && (status.is_none() || amount.is_none()) {
+        section.report_error(
+            &section.source_span(),
             "an object needs `fields.status` and `fields.amount`, unless it has role = \"wrapper\"",
         );
     }
-    if role == ObjectRole::Charge && !object.payments.is_empty() {
-        section.wrong(
-            &section.place(),
+    if role == ProviderObjectRole::Charge && !object.payments.is_empty() {
+        section.report_error(
+            &section.source_span(),
             "an object with `payments` needs role = \"wrapper\"",
         );
     }
-    section.close();
+    section.report_unknown_keys();
     object
 }
 
-fn dashboard(section: &mut Section<'_>) -> Option<Dashboard> {
-    let mut address = |key| value(section, key, |text| Address::parse(text).map(Some));
+fn parse_dashboard_urls(section: &mut Section<'_>) -> Option<DashboardUrls> {
+    let mut address = |key| {
+        parse_optional_value(section, key, |text| {
+            DashboardUrlTemplate::parse(text).map(Some)
+        })
+    };
     let (live, test) = (address("dashboard"), address("test_dashboard"));
-    Some(Dashboard { live: live?, test })
+    Some(DashboardUrls { live: live?, test })
 }
 
-fn payments_route(mut section: Section<'_>) -> Option<PaymentsRoute> {
-    let when = section.section("when").map(state::condition);
-    let path = value(&mut section, "path", |path| Template::parse(path).map(Some));
-    let id = pointer(&mut section, "id");
-    let success = section.section("success").map(state::condition);
-    let payments = match (pointer(&mut section, "items"), pointer(&mut section, "ids")) {
-        (Some(items), None) => Some(Payments::Whole(items)),
-        (None, Some(ids)) => Some(Payments::Ids(ids)),
+fn parse_checkout_payments_source(mut section: Section<'_>) -> Option<CheckoutPaymentsSource> {
+    let when = section.read_subtable("when").map(state::parse_condition);
+    let path = parse_optional_value(&mut section, "path", |path| {
+        RequestPathTemplate::parse(path).map(Some)
+    });
+    let id = optional_json_pointer(&mut section, "id");
+    let success = section.read_subtable("success").map(state::parse_condition);
+    let payments = match (
+        optional_json_pointer(&mut section, "items"),
+        optional_json_pointer(&mut section, "ids"),
+    ) {
+        (Some(items), None) => Some(CheckoutPaymentsForm::Whole(items)),
+        (None, Some(ids)) => Some(CheckoutPaymentsForm::Ids(ids)),
         (None, None) | (Some(_), Some(_)) => {
             let expected = "give either `items`, the list of the payments, or `ids`, their ids";
-            section.wrong(&section.place(), expected);
+            section.report_error(&section.source_span(), expected);
             None
         }
     };
-    section.close();
-    Some(PaymentsRoute {
+    section.report_unknown_keys();
+    Some(CheckoutPaymentsSource {
         when,
         path,
         id,
@@ -107,136 +134,151 @@ fn payments_route(mut section: Section<'_>) -> Option<PaymentsRoute> {
     })
 }
 
-fn parent(mut section: Section<'_>) -> Parent {
-    let parent = Parent {
-        id: required(&mut section, "id", Pointer::parse),
-        path: required(&mut section, "path", Template::parse),
-        list: section.section("list").and_then(parent_list),
+fn parse_parent_section(mut section: Section<'_>) -> ParentObjectLookUp {
+    let parent = ParentObjectLookUp {
+        id: parse_required_value(&mut section, "id", JsonPointer::parse),
+        path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
+        list: section
+            .read_subtable("list")
+            .and_then(parse_parent_object_list_request),
     };
-    section.close();
+    section.report_unknown_keys();
     parent
 }
 
-fn parent_list(mut section: Section<'_>) -> Option<ParentList> {
-    let path = required(&mut section, "path", Template::parse);
-    let items = required(&mut section, "items", Pointer::parse);
-    section.require("paging");
-    let paging = section.section("paging").map(paging);
-    section.close();
-    Some(ParentList {
+fn parse_parent_object_list_request(mut section: Section<'_>) -> Option<ParentObjectListRequest> {
+    let path = parse_required_value(&mut section, "path", RequestPathTemplate::parse);
+    let items = parse_required_value(&mut section, "items", JsonPointer::parse);
+    section.require_key("paging");
+    let paging = section.read_subtable("paging").map(parse_paging);
+    section.report_unknown_keys();
+    Some(ParentObjectListRequest {
         path,
         items,
         paging: paging?,
     })
 }
 
-fn entry_request(mut section: Section<'_>) -> EntryRequest {
-    let request = EntryRequest {
-        id: required(&mut section, "id", Pointer::parse),
-        path: required(&mut section, "path", Template::parse),
+fn parse_refund_or_dispute_request(mut section: Section<'_>) -> FullRefundOrDisputeRequest {
+    let request = FullRefundOrDisputeRequest {
+        id: parse_required_value(&mut section, "id", JsonPointer::parse),
+        path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
     };
-    section.close();
+    section.report_unknown_keys();
     request
 }
 
-fn related_list(mut section: Section<'_>) -> RelatedList {
-    let list = RelatedList {
-        path: required(&mut section, "path", Template::parse),
-        items: required(&mut section, "items", Pointer::parse),
+fn parse_related_objects_request(mut section: Section<'_>) -> RelatedObjectsRequest {
+    let list = RelatedObjectsRequest {
+        path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
+        items: parse_required_value(&mut section, "items", JsonPointer::parse),
     };
-    section.close();
+    section.report_unknown_keys();
     list
 }
 
-fn follow_up(mut section: Section<'_>) -> FollowUp {
-    const TOPICS: [(&str, Topic); 2] = [("refunds", Topic::Refunds), ("disputes", Topic::Disputes)];
-    let extent = extent(&mut section);
+fn parse_refund_or_dispute_look_up(mut section: Section<'_>) -> RefundOrDisputeLookUp {
+    const REFUNDS_OR_DISPUTES_KEYWORDS: [(&str, RefundsOrDisputes); 2] = [
+        ("refunds", RefundsOrDisputes::Refunds),
+        ("disputes", RefundsOrDisputes::Disputes),
+    ];
+    let extent = parse_charge_or_account_list_scope(&mut section);
     let parse_path = match extent {
-        Extent::Charge { .. } => Template::parse,
-        Extent::Account { .. } => Template::parse_unfiltered,
+        RefundOrDisputeListScope::Charge { .. } => RequestPathTemplate::parse,
+        RefundOrDisputeListScope::Account { .. } => {
+            RequestPathTemplate::parse_without_requiring_filter
+        }
     };
-    let follow_up = FollowUp {
-        path: required(&mut section, "path", parse_path),
-        id: pointer(&mut section, "id"),
-        items: required(&mut section, "items", Pointer::parse),
-        refers_to: pointer(&mut section, "refers_to"),
-        topic: required(&mut section, "lists", |word| one_of(word, &TOPICS)),
+    let follow_up = RefundOrDisputeLookUp {
+        path: parse_required_value(&mut section, "path", parse_path),
+        id: optional_json_pointer(&mut section, "id"),
+        items: parse_required_value(&mut section, "items", JsonPointer::parse),
+        refers_to: optional_json_pointer(&mut section, "refers_to"),
+        topic: parse_required_value(&mut section, "lists", |word| {
+            parse_keyword(word, &REFUNDS_OR_DISPUTES_KEYWORDS)
+        }),
         extent,
-        entry: section.section("entry").map(entry_request),
-        won: section.section("won").map(state::condition),
-        lost: section.section("lost").map(state::condition),
+        entry: section
+            .read_subtable("entry")
+            .map(parse_refund_or_dispute_request),
+        won: section.read_subtable("won").map(state::parse_condition),
+        lost: section.read_subtable("lost").map(state::parse_condition),
     };
-    section.close();
+    section.report_unknown_keys();
     follow_up
 }
 
-fn extent(section: &mut Section<'_>) -> Extent {
-    let more = pointer(section, "more");
-    let empty = no_such_objects(section);
-    let Some(paging) = section.section("paging").map(paging) else {
+fn parse_charge_or_account_list_scope(section: &mut Section<'_>) -> RefundOrDisputeListScope {
+    let more = optional_json_pointer(section, "more");
+    let empty = parse_not_found_patterns(section);
+    let Some(paging) = section.read_subtable("paging").map(parse_paging) else {
         if !empty.is_empty() {
-            section.wrong(&section.place(), "`not_found` needs `paging` here");
+            section.report_error(&section.source_span(), "`not_found` needs `paging` here");
         }
-        return Extent::Charge { more };
+        return RefundOrDisputeListScope::Charge { more };
     };
-    section.require("refers_to");
+    section.require_key("refers_to");
     if more.is_some() {
-        section.wrong(&section.place(), "move `more` into `paging`");
+        section.report_error(&section.source_span(), "move `more` into `paging`");
     }
-    Extent::Account { paging, empty }
+    RefundOrDisputeListScope::Account { paging, empty }
 }
 
-fn refund_list(mut section: Section<'_>) -> RefundList {
-    section.require("succeeded");
-    let list = RefundList {
-        items: required(&mut section, "items", Pointer::parse),
-        id: pointer(&mut section, "id"),
-        amount: required(&mut section, "amount", Pointer::parse),
-        status: required(&mut section, "status", Pointer::parse),
-        succeeded: section.parsed_texts("succeeded", text),
-        failed: section.parsed_texts("failed", text),
+fn parse_refund_list(mut section: Section<'_>) -> RefundListSettings {
+    section.require_key("succeeded");
+    let list = RefundListSettings {
+        items: parse_required_value(&mut section, "items", JsonPointer::parse),
+        id: optional_json_pointer(&mut section, "id"),
+        amount: parse_required_value(&mut section, "amount", JsonPointer::parse),
+        status: parse_required_value(&mut section, "status", JsonPointer::parse),
+        succeeded: section.parse_string_list("succeeded", parse_plain_text),
+        failed: section.parse_string_list("failed", parse_plain_text),
     };
-    section.close();
+    section.report_unknown_keys();
     list
 }
 
-fn fields(mut section: Section<'_>, required_keys: &[&str]) -> Fields {
+fn parse_object_fields(mut section: Section<'_>, required_keys: &[&str]) -> ObjectFieldPointers {
     for key in required_keys {
-        section.require(key);
+        section.require_key(key);
     }
-    let mut provider_ref = section.parsed_texts("refers_to", Pointer::parse);
-    provider_ref.push(required(&mut section, "ref", Pointer::parse));
-    let fields = Fields {
+    let mut provider_ref = section.parse_string_list("refers_to", JsonPointer::parse);
+    provider_ref.push(parse_required_value(
+        &mut section,
+        "ref",
+        JsonPointer::parse,
+    ));
+    let fields = ObjectFieldPointers {
         provider_ref,
-        checkout: section.parsed_texts("checkout", Pointer::parse),
-        refund_by: pointer(&mut section, "refund_by"),
-        location: pointer(&mut section, "location"),
-        status: pointer(&mut section, "status"),
-        amount: pointer(&mut section, "amount"),
-        added: section.parsed_texts("added", Pointer::parse),
-        price: section.parsed_texts("price", Pointer::parse),
-        fee: section.parsed_texts("fee", Pointer::parse),
-        refunded_in_full: pointer(&mut section, "refunded_in_full"),
-        captured_at: pointer(&mut section, "captured_at"),
-        currency: pointer(&mut section, "currency"),
+        checkout: section.parse_string_list("checkout", JsonPointer::parse),
+        refund_by: optional_json_pointer(&mut section, "refund_by"),
+        location: optional_json_pointer(&mut section, "location"),
+        status: optional_json_pointer(&mut section, "status"),
+        amount: optional_json_pointer(&mut section, "amount"),
+        added: section.parse_string_list("added", JsonPointer::parse),
+        price: section.parse_string_list("price", JsonPointer::parse),
+        fee: section.parse_string_list("fee", JsonPointer::parse),
+        refunded_in_full: optional_json_pointer(&mut section, "refunded_in_full"),
+        captured_at: optional_json_pointer(&mut section, "captured_at"),
+        currency: optional_json_pointer(&mut section, "currency"),
         placeholder_id: optional_text(&mut section, "placeholder_id"),
-        reference: pointer(&mut section, "reference"),
-        order: pointer(&mut section, "order"),
-        provider_key: pointer(&mut section, "key"),
-        captured: pointer(&mut section, "captured"),
-        paid: pointer(&mut section, "paid"),
-        refunded: pointer(&mut section, "refunded"),
-        created: pointer(&mut section, "created"),
-        updated: pointer(&mut section, "updated"),
-        live: pointer(&mut section, "live"),
-        reason: pointer(&mut section, "reason"),
-        aliases: section.parsed_texts("aliases", Pointer::parse),
-        customer: pointer(&mut section, "customer"),
-        card: pointer(&mut section, "card"),
-        paid_at: pointer(&mut section, "paid_at"),
-        hold_expires: pointer(&mut section, "hold_expires"),
-        refunds: pointer(&mut section, "refunds"),
+        reference: optional_json_pointer(&mut section, "reference"),
+        order: optional_json_pointer(&mut section, "order"),
+        provider_key: optional_json_pointer(&mut section, "key"),
+        captured: optional_json_pointer(&mut section, "captured"),
+        paid: optional_json_pointer(&mut section, "paid"),
+        refunded: optional_json_pointer(&mut section, "refunded"),
+        created: optional_json_pointer(&mut section, "created"),
+        updated: optional_json_pointer(&mut section, "updated"),
+        live: optional_json_pointer(&mut section, "live"),
+        reason: optional_json_pointer(&mut section, "reason"),
+        aliases: section.parse_string_list("aliases", JsonPointer::parse),
+        customer: optional_json_pointer(&mut section, "customer"),
+        card: optional_json_pointer(&mut section, "card"),
+        paid_at: optional_json_pointer(&mut section, "paid_at"),
+        hold_expires: optional_json_pointer(&mut section, "hold_expires"),
+        refunds: optional_json_pointer(&mut section, "refunds"),
     };
-    section.close();
+    section.report_unknown_keys();
     fields
 }

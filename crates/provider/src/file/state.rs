@@ -7,13 +7,13 @@ use toml::de::DeValue;
 
 use payments::evidence::Class;
 
-use super::super::adapter::CompoundState;
-use super::super::condition::{Condition, ExpectedValue};
+use super::super::adapter::MultiFieldStatusRule;
+use super::super::condition::{ExpectedValue, JsonFieldCondition};
 use super::super::declared::Section;
-use super::super::json::{Json, Pointer};
-use super::{one_of, optional_text};
+use super::super::json::{Json, JsonPointer};
+use super::{optional_text, parse_keyword};
 
-const CLASSES: [(&str, Class); 9] = [
+const STATUS_CLASS_KEYWORDS: [(&str, Class); 9] = [
     ("succeeded", Class::Succeeded),
     ("authorised", Class::Authorised),
     ("pending", Class::Pending),
@@ -25,34 +25,40 @@ const CLASSES: [(&str, Class); 9] = [
     ("charged_back", Class::ChargedBack),
 ];
 
-/// Parses the class of each status. A status may be in only one class.
-pub fn status_classes(mut section: Section<'_>) -> BTreeMap<String, Class> {
+/// Parses which class, such as succeeded or pending, each provider status belongs to. A status may be in only one
+/// class.
+pub fn parse_status_classes(mut section: Section<'_>) -> BTreeMap<String, Class> {
     let mut words = BTreeMap::new();
-    for (key, class) in CLASSES {
-        let Some(listed) = section.texts(key) else {
+    for (key, class) in STATUS_CLASS_KEYWORDS {
+        let Some(listed) = section.read_string_list(key) else {
             continue;
         };
         let place = listed.span();
         for word in listed.into_inner() {
             if words.insert(word.clone(), class).is_some() {
-                section.wrong(&place, format!("the status \"{word}\" is listed twice"));
+                section.report_error(&place, format!("the status \"{word}\" is listed twice"));
             }
         }
     }
-    section.close();
+    section.report_unknown_keys();
     words
 }
 
-/// Parses one `[[state]]`, which has a class and the conditions for it.
-pub fn read(mut section: Section<'_>) -> Option<CompoundState> {
-    section.require("class");
-    let classes = [CLASSES.as_slice(), &[("unrecognised", Class::Unrecognised)]].concat();
-    let class = section.parsed("class", |word| one_of(word, &classes));
-    section.require("when");
-    let when = section.section("when").map(condition);
+/// Parses one `[[state]]` of an adapter file: a status class, such as succeeded, and the conditions under which a
+/// charge has it.
+pub fn parse_multi_field_status_rule(mut section: Section<'_>) -> Option<MultiFieldStatusRule> {
+    section.require_key("class");
+    let classes = [
+        STATUS_CLASS_KEYWORDS.as_slice(),
+        &[("unrecognised", Class::Unrecognised)],
+    ]
+    .concat();
+    let class = section.parse_string("class", |word| parse_keyword(word, &classes));
+    section.require_key("when");
+    let when = section.read_subtable("when").map(parse_condition);
     let label = optional_text(&mut section, "label");
-    section.close();
-    Some(CompoundState {
+    section.report_unknown_keys();
+    Some(MultiFieldStatusRule {
         class: class?.into_inner(),
         when: when?,
         label,
@@ -60,29 +66,29 @@ pub fn read(mut section: Section<'_>) -> Option<CompoundState> {
 }
 
 /// Parses a table of pointers and the values that they must have.
-pub fn condition(mut conditions: Section<'_>) -> Condition {
+pub fn parse_condition(mut conditions: Section<'_>) -> JsonFieldCondition {
     let mut when = Vec::new();
-    for (at, listed) in conditions.rest(
+    for (at, listed) in conditions.read_remaining_values(
         "a text, a whole number, true, false, or a list of them",
-        wanted,
+        parse_expected_values,
     ) {
-        match Pointer::parse(at.get_ref()) {
+        match JsonPointer::parse(at.get_ref()) {
             Ok(pointer) => when.push((pointer, listed)),
-            Err(why) => conditions.wrong(&at.span(), why),
+            Err(why) => conditions.report_error(&at.span(), why),
         }
     }
     if when.is_empty() {
-        conditions.wrong(
-            &conditions.place(),
+        conditions.report_error(
+            &conditions.source_span(),
             "a condition needs a field, such as { \"/disputed\" = true }",
         );
     }
-    Condition(when)
+    JsonFieldCondition(when)
 }
 
 /// Parses one value, or a list of alternatives. `"*"` matches anything but null, `"T0*"` any text
 /// that begins with `T0`, `">0"` any positive number, and `"<now"` any time in the past.
-fn wanted(value: &DeValue<'_>) -> Option<Vec<ExpectedValue>> {
+fn parse_expected_values(value: &DeValue<'_>) -> Option<Vec<ExpectedValue>> {
     match value {
         DeValue::String(text) if text == "*" => Some(vec![ExpectedValue::Any]),
         DeValue::String(text) if text == ">0" => Some(vec![ExpectedValue::Positive]),
@@ -96,8 +102,10 @@ fn wanted(value: &DeValue<'_>) -> Option<Vec<ExpectedValue>> {
         ))]),
         DeValue::Boolean(truth) => Some(vec![ExpectedValue::Value(Json::Truth(*truth))]),
         DeValue::Array(items) if !items.is_empty() => {
-            let read: Option<Vec<Vec<ExpectedValue>>> =
-                items.iter().map(|item| wanted(item.get_ref())).collect();
+            let read: Option<Vec<Vec<ExpectedValue>>> = items
+                .iter()
+                .map(|item| parse_expected_values(item.get_ref()))
+                .collect();
             Some(read?.concat())
         }
         DeValue::Array(_) | DeValue::Float(_) | DeValue::Datetime(_) | DeValue::Table(_) => None,

@@ -1,14 +1,18 @@
 //! Pins the five requests. The signatures were computed with Python's `hmac`, from the providers' descriptions.
 
 use super::*;
-use crate::auth::Scheme;
+use crate::auth::ProviderAuthScheme;
 
 /// The request as text: method, address, headers in their order, and body.
-fn written(request: FixedRequest<'_>, user: &str) -> Option<String> {
+fn request_as_text(request: HardCodedPostRequest<'_>, user: &str) -> Option<String> {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let client = Client::builder().tls_certs_only(std::iter::empty());
     let base = Url::parse("https://provider.example").unwrap();
-    let keys = Credentials::new(Scheme::Header, user.to_owned(), "SECRET".to_owned());
+    let keys = Credentials::new(
+        ProviderAuthScheme::Header,
+        user.to_owned(),
+        "SECRET".to_owned(),
+    );
     let built = request.build(&client.build().unwrap(), &base, &keys)?;
     let built = built.build().unwrap();
     let mut lines = vec![format!("{} {}", built.method(), built.url())];
@@ -18,20 +22,24 @@ fn written(request: FixedRequest<'_>, user: &str) -> Option<String> {
     Some(lines.join("\n"))
 }
 
-fn status(query: StatusQuery, user: &str) -> Option<String> {
-    let inputs = StatusInputs {
-        reference: PlainId::new("pay_7.a-1").unwrap(),
+fn status_query_as_text(query: SignedStatusQuery, user: &str) -> Option<String> {
+    let inputs = StatusQueryInputs {
+        reference: InjectionSafeId::new("pay_7.a-1").unwrap(),
         created_at: "2025-11-30T20:00:00Z".parse().unwrap(),
         now: "2025-11-30T21:00:00Z".parse().unwrap(),
-        nonce: PlainId::new("n0nce").unwrap(),
+        nonce: InjectionSafeId::new("n0nce").unwrap(),
     };
-    written(FixedRequest::Status(query, &inputs), user)
+    request_as_text(HardCodedPostRequest::Status(query, &inputs), user)
 }
 
 #[test]
-fn the_paypal_login() {
+fn paypal_login_request_is_pinned() {
     assert_eq!(
-        written(FixedRequest::Login(Login::PayPal), "CLIENT").unwrap(),
+        request_as_text(
+            HardCodedPostRequest::Login(TokenLoginKind::PayPal),
+            "CLIENT"
+        )
+        .unwrap(),
         "POST https://provider.example/v1/oauth2/token\n\
          authorization: Basic Q0xJRU5UOlNFQ1JFVA==\n\
          content-type: application/x-www-form-urlencoded\n\
@@ -40,9 +48,13 @@ fn the_paypal_login() {
 }
 
 #[test]
-fn the_airwallex_login() {
+fn airwallex_login_request_is_pinned() {
     assert_eq!(
-        written(FixedRequest::Login(Login::Airwallex), "CLIENT").unwrap(),
+        request_as_text(
+            HardCodedPostRequest::Login(TokenLoginKind::Airwallex),
+            "CLIENT"
+        )
+        .unwrap(),
         "POST https://provider.example/api/v1/authentication/login\n\
          x-client-id: CLIENT\n\
          x-api-key: SECRET\n\
@@ -52,7 +64,7 @@ fn the_airwallex_login() {
 }
 
 #[test]
-fn the_vnpay_query() {
+fn vnpay_status_query_is_pinned() {
     let expected = concat!(
         "POST https://provider.example/merchant_webapi/api/transaction\n",
         "content-type: application/json\n",
@@ -63,11 +75,14 @@ fn the_vnpay_query() {
         "d4f3b6f6dbd38660b3e8529a22f188696bae64a33a331a7f56fd296c14a90f21",
         r#"3d3e289ed30063493bdc3735f81123a434be292dcbbb0fabae6ee78f8370b242"}"#,
     );
-    assert_eq!(status(StatusQuery::VnPay, "TMN00001").unwrap(), expected);
+    assert_eq!(
+        status_query_as_text(SignedStatusQuery::VnPay, "TMN00001").unwrap(),
+        expected
+    );
 }
 
 #[test]
-fn the_momo_query() {
+fn momo_status_query_is_pinned() {
     let expected = concat!(
         "POST https://provider.example/v2/gateway/api/query\n",
         "content-type: application/json\n",
@@ -75,24 +90,27 @@ fn the_momo_query() {
         r#""signature":"444e91ad995bf1a3fa28b49271328281c30cfc98bd6bc4a49931cf33d8b7d7e9"}"#,
     );
     assert_eq!(
-        status(StatusQuery::MoMo, "PARTNER:ACCESS").unwrap(),
+        status_query_as_text(SignedStatusQuery::MoMo, "PARTNER:ACCESS").unwrap(),
         expected
     );
 }
 
 #[test]
-fn the_zalopay_query() {
+fn zalopay_status_query_is_pinned() {
     let expected = concat!(
         "POST https://provider.example/v2/query\n",
         "content-type: application/json\n",
         r#"{"app_id":2553,"app_trans_id":"pay_7.a-1","#,
         r#""mac":"adc2f05522c6d007e57a3ba46e3cd77a90e42a3f7e78a01e4e6f6fed5e6873c8"}"#,
     );
-    assert_eq!(status(StatusQuery::ZaloPay, "2553").unwrap(), expected);
+    assert_eq!(
+        status_query_as_text(SignedStatusQuery::ZaloPay, "2553").unwrap(),
+        expected
+    );
 }
 
 #[test]
-fn no_input_can_add_a_field() {
+fn no_input_can_inject_request_field() {
     let long = "x".repeat(101);
     for text in [
         "",
@@ -103,10 +121,17 @@ fn no_input_can_add_a_field() {
         "đơn",
         &long,
     ] {
-        assert_eq!(PlainId::new(text), None, "{text}");
-        for query in [StatusQuery::VnPay, StatusQuery::MoMo, StatusQuery::ZaloPay] {
-            assert_eq!(status(query, text), None, "{text}");
+        assert_eq!(InjectionSafeId::new(text), None, "{text}");
+        for query in [
+            SignedStatusQuery::VnPay,
+            SignedStatusQuery::MoMo,
+            SignedStatusQuery::ZaloPay,
+        ] {
+            assert_eq!(status_query_as_text(query, text), None, "{text}");
         }
-        assert_eq!(status(StatusQuery::MoMo, &format!("PARTNER:{text}")), None);
+        assert_eq!(
+            status_query_as_text(SignedStatusQuery::MoMo, &format!("PARTNER:{text}")),
+            None
+        );
     }
 }

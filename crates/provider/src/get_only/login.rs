@@ -9,21 +9,21 @@ use secrecy::{ExposeSecret as _, SecretString};
 use payments::fault::step;
 use payments::time::{Instant, Seconds};
 
-use super::{GetOnly, NoReply, Reply};
-use crate::credentials::{HIDDEN, sensitive};
-use crate::fixed::{FixedRequest, Login};
+use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
+use crate::credentials::{REDACTION_PLACEHOLDER, sensitive_header_value};
+use crate::fixed::{HardCodedPostRequest, TokenLoginKind};
 use crate::json::Json;
 use crate::{answer, clock, read};
 
 /// A token is replaced this long before it expires.
-const MARGIN: Seconds = Seconds(60);
+const TOKEN_REFRESH_MARGIN: Seconds = Seconds(60);
 
 /// The life of a token whose response does not state one.
-const ASSUMED_LIFE: Seconds = Seconds(600);
+const DEFAULT_TOKEN_LIFETIME: Seconds = Seconds(600);
 
 #[derive(Default)]
-pub(super) struct Tokens {
-    /// Held during a login, so that concurrent requests share one.
+pub(super) struct BearerTokenCache {
+    /// This lock is held during a login, so that concurrent requests share one login.
     turn: tokio::sync::Mutex<()>,
     state: Mutex<LoginState>,
 }
@@ -35,110 +35,124 @@ struct LoginState {
     previous: Option<SecretString>,
 }
 
-impl Tokens {
-    fn state(&self) -> MutexGuard<'_, LoginState> {
+impl BearerTokenCache {
+    fn lock_state(&self) -> MutexGuard<'_, LoginState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn valid(&self) -> Option<SecretString> {
-        let (token, expires_at) = self.state().current.clone()?;
-        (MARGIN.after(clock::now()) < expires_at).then_some(token)
+    fn unexpired_token(&self) -> Option<SecretString> {
+        let (token, expires_at) = self.lock_state().current.clone()?;
+        (TOKEN_REFRESH_MARGIN.after(clock::now()) < expires_at).then_some(token)
     }
 
-    fn keep(&self, token: SecretString, expires_at: Instant) {
-        let mut state = self.state();
+    fn store_token(&self, token: SecretString, expires_at: Instant) {
+        let mut state = self.lock_state();
         let replaced = state.current.replace((token, expires_at));
         state.previous = replaced.map(|(token, _)| token);
     }
 
     /// Removes the tokens from a provider's message.
-    pub(super) fn hide(&self, text: &str) -> String {
-        let state = self.state();
+    pub(super) fn redact_tokens(&self, text: &str) -> String {
+        let state = self.lock_state();
         let current = state.current.iter().map(|(token, _)| token);
         let tokens = current.chain(&state.previous);
         tokens.fold(text.to_owned(), |text, token| {
-            text.replace(token.expose_secret(), HIDDEN)
+            text.replace(token.expose_secret(), REDACTION_PLACEHOLDER)
         })
     }
 }
 
-impl GetOnly {
+impl ReadOnlyHttpClient {
     /// Sends a GET request with a token. If the provider has revoked the token, it logs in again once.
     pub(super) async fn get_with_token(
         &self,
-        login: Login,
+        login: TokenLoginKind,
         request: RequestBuilder,
-    ) -> Result<Reply, NoReply> {
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let with = |token: &SecretString| {
-            let value = sensitive(&format!("Bearer {}", token.expose_secret()));
-            let both = request.try_clone().zip(value).ok_or(NoReply::NotSent);
+            let value = sensitive_header_value(&format!("Bearer {}", token.expose_secret()));
+            let both = request
+                .try_clone()
+                .zip(value)
+                .ok_or(ProviderRequestError::NotSent);
             both.map(|(request, value)| request.header(AUTHORIZATION, value))
         };
-        let kept = self.tokens.valid();
+        let kept = self.tokens.unexpired_token();
         if let Some(token) = &kept {
-            let reply = self.receive("GET", with(token)?).await?;
+            let reply = self.send_and_read_response("GET", with(token)?).await?;
             if reply.status != 401 {
                 return Ok(reply);
             }
         }
         match self.log_in(login, kept.as_ref()).await? {
-            Ok(token) => self.receive("GET", with(&token)?).await,
+            Ok(token) => self.send_and_read_response("GET", with(&token)?).await,
             Err(rate_limited) => Ok(rate_limited),
         }
     }
 
-    /// Returns a token other than `rejected`, or the response if the provider asks for a pause.
+    /// Returns a bearer token other than `rejected`, logging in if necessary, or the HTTP response if the provider asks
+    /// us to back off.
     async fn log_in(
         &self,
-        login: Login,
+        login: TokenLoginKind,
         rejected: Option<&SecretString>,
-    ) -> Result<Result<SecretString, Reply>, NoReply> {
+    ) -> Result<Result<SecretString, ProviderHttpResponse>, ProviderRequestError> {
         let _turn = step("login", "turn", self.tokens.turn.lock()).await;
         let is_new = |token: &SecretString| {
             rejected.is_none_or(|rejected| rejected.expose_secret() != token.expose_secret())
         };
-        if let Some(token) = self.tokens.valid().filter(is_new) {
+        if let Some(token) = self.tokens.unexpired_token().filter(is_new) {
             return Ok(Ok(token));
         }
-        let reply = self.send_fixed(FixedRequest::Login(login)).await?;
+        let reply = self
+            .send_login_or_status_query(HardCodedPostRequest::Login(login))
+            .await?;
         if reply.status == 429 {
             return Ok(Err(reply));
         }
-        let json = answer::body(&reply).unwrap_or(Json::Null);
-        let token = read_token(login, &json).filter(|_| matches!(reply.status, 200 | 201));
-        let (token, expires_at) = token.ok_or_else(|| self.refusal(reply.status, &json))?;
-        self.tokens.keep(token.clone(), expires_at);
+        let json = answer::parse_json_body(&reply).unwrap_or(Json::Null);
+        let token = parse_bearer_token_and_expiry(login, &json)
+            .filter(|_| matches!(reply.status, 200 | 201));
+        let (token, expires_at) = token.ok_or_else(|| self.login_error(reply.status, &json))?;
+        self.tokens.store_token(token.clone(), expires_at);
         Ok(Ok(token))
     }
 
-    fn refusal(&self, status: u16, json: &Json) -> NoReply {
+    fn login_error(&self, status: u16, json: &Json) -> ProviderRequestError {
         let meaning = match status {
             200 | 201 => "the response has no token",
             400 | 401 | 403 => "check the client id and the secret",
             _ => "unexpected HTTP status",
         };
         let mut messages = ["error_description", "message"].into_iter();
-        let message = messages.find_map(|name| answer::sentence(json.member(name)?, self));
+        let message =
+            messages.find_map(|name| answer::sanitize_provider_text(json.member_text(name)?, self));
         let description = message.map(|message| format!(". The provider says: {message}"));
-        NoReply::Login(format!(
+        ProviderRequestError::Login(format!(
             "{status}: {meaning}{}",
             description.unwrap_or_default()
         ))
     }
 }
 
-fn read_token(login: Login, json: &Json) -> Option<(SecretString, Instant)> {
-    let text = |name| json.member(name).filter(|text| !text.is_empty());
+fn parse_bearer_token_and_expiry(
+    login: TokenLoginKind,
+    json: &Json,
+) -> Option<(SecretString, Instant)> {
+    let text = |name| json.member_text(name).filter(|text| !text.is_empty());
     let now = clock::now();
     let (token, expires_at) = match login {
-        Login::PayPal => {
+        TokenLoginKind::PayPal => {
             let life = text("expires_in").and_then(|seconds| seconds.parse().ok());
             (text("access_token"), life.map(|s| Seconds(s).after(now)))
         }
-        Login::Airwallex => (
+        TokenLoginKind::Airwallex => (
             text("token"),
             text("expires_at").and_then(|at| read::parse_time(at, None)),
         ),
     };
-    Some((token?.into(), expires_at.unwrap_or(ASSUMED_LIFE.after(now))))
+    Some((
+        token?.into(),
+        expires_at.unwrap_or(DEFAULT_TOKEN_LIFETIME.after(now)),
+    ))
 }

@@ -6,23 +6,25 @@ use std::sync::{Mutex, PoisonError};
 
 use sha2::{Digest as _, Sha256};
 
-use payments::text::hex;
+use payments::text::encode_hex;
 use payments::time::{Instant, Seconds, age};
 
-use super::{GetOnly, NoReply, Reply};
-use crate::fixed::{FixedRequest, PlainId, StatusInputs, StatusQuery, vnpay_signature};
+use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
+use crate::fixed::{
+    HardCodedPostRequest, InjectionSafeId, SignedStatusQuery, StatusQueryInputs, vnpay_signature,
+};
 use crate::json::Json;
 use crate::{answer, clock};
 
-/// VNPay refuses a repeated query for some minutes, and a resume checks with the provider right
-/// after its look-up. A response of at most this age then serves as that check.
-const REUSED_WITHIN: Seconds = Seconds(30);
+/// VNPay refuses a repeated query for some minutes, but resuming a payment checks with the provider again right after
+/// the first look-up. A cached response of at most this age then serves as that check.
+const MAX_REUSED_RESPONSE_AGE: Seconds = Seconds(30);
 
-const VNPAY_ANSWERED: &str = "00";
-const VNPAY_REPEATED: &str = "94";
+const VNPAY_SUCCESS_CODE: &str = "00";
+const VNPAY_DUPLICATE_QUERY_CODE: &str = "94";
 
 /// The fields of VNPay's response, in the order in which they are signed.
-const VNPAY_SIGNED: [&str; 15] = [
+const VNPAY_SIGNED_FIELDS: [&str; 15] = [
     "vnp_ResponseId",
     "vnp_Command",
     "vnp_ResponseCode",
@@ -41,54 +43,60 @@ const VNPAY_SIGNED: [&str; 15] = [
 ];
 
 /// VNPay's recent responses with the start of their queries, by reference and creation time.
-pub(super) type Recent = Mutex<BTreeMap<(PlainId, Instant), (Instant, Reply)>>;
+pub(super) type VnPayResponseCache =
+    Mutex<BTreeMap<(InjectionSafeId, Instant), (Instant, ProviderHttpResponse)>>;
 
-impl GetOnly {
+impl ReadOnlyHttpClient {
     /// Asks about the payment that was created at `created_at` with this reference.
-    pub(super) async fn ask_status(
+    pub(super) async fn send_status_query(
         &self,
-        query: StatusQuery,
+        query: SignedStatusQuery,
         reference: &str,
         created_at: Instant,
-    ) -> Result<Reply, NoReply> {
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         let now = clock::now();
-        let inputs = StatusInputs {
-            reference: PlainId::new(reference).ok_or(NoReply::NotSent)?,
+        let inputs = StatusQueryInputs {
+            reference: InjectionSafeId::new(reference).ok_or(ProviderRequestError::NotSent)?,
             created_at,
             now,
-            nonce: nonce(now).ok_or(NoReply::NotSent)?,
+            nonce: nonce(now).ok_or(ProviderRequestError::NotSent)?,
         };
-        let request = FixedRequest::Status(query, &inputs);
-        let reply = self.send_fixed(request).await?;
+        let request = HardCodedPostRequest::Status(query, &inputs);
+        let reply = self.send_login_or_status_query(request).await?;
         match query {
-            StatusQuery::VnPay => self.check_vnpay(inputs, reply),
-            StatusQuery::MoMo | StatusQuery::ZaloPay => Ok(reply),
+            SignedStatusQuery::VnPay => self.verify_vnpay_response(inputs, reply),
+            SignedStatusQuery::MoMo | SignedStatusQuery::ZaloPay => Ok(reply),
         }
     }
 
-    fn check_vnpay(&self, inputs: StatusInputs, reply: Reply) -> Result<Reply, NoReply> {
-        let json = answer::body(&reply).unwrap_or(Json::Null);
+    fn verify_vnpay_response(
+        &self,
+        inputs: StatusQueryInputs,
+        reply: ProviderHttpResponse,
+    ) -> Result<ProviderHttpResponse, ProviderRequestError> {
+        let json = answer::parse_json_body(&reply).unwrap_or(Json::Null);
         let now = clock::now();
         let key = (inputs.reference, inputs.created_at);
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
-        recent.retain(|_, (at, _)| age(*at, now) <= REUSED_WITHIN);
-        match json.member("vnp_ResponseCode") {
-            Some(VNPAY_ANSWERED) => {
-                let values = VNPAY_SIGNED.map(|name| json.member(name).unwrap_or_default());
+        recent.retain(|_, (at, _)| age(*at, now) <= MAX_REUSED_RESPONSE_AGE);
+        match json.member_text("vnp_ResponseCode") {
+            Some(VNPAY_SUCCESS_CODE) => {
+                let values =
+                    VNPAY_SIGNED_FIELDS.map(|name| json.member_text(name).unwrap_or_default());
                 let expected = vnpay_signature(&self.credentials, &values);
-                let both = expected.as_deref().zip(json.member("vnp_SecureHash"));
+                let both = expected.as_deref().zip(json.member_text("vnp_SecureHash"));
                 if !both.is_some_and(|(expected, sent)| expected.eq_ignore_ascii_case(sent)) {
-                    return Err(NoReply::BadSignature);
+                    return Err(ProviderRequestError::BadSignature);
                 }
                 recent.insert(key, (inputs.now, reply.clone()));
                 Ok(reply)
             }
-            Some(VNPAY_REPEATED) => match recent.get(&key) {
-                Some((at, earlier)) => Ok(Reply {
+            Some(VNPAY_DUPLICATE_QUERY_CODE) => match recent.get(&key) {
+                Some((at, earlier)) => Ok(ProviderHttpResponse {
                     reused_after: Some(age(*at, now)),
                     ..earlier.clone()
                 }),
-                None => Err(NoReply::Repeated),
+                None => Err(ProviderRequestError::Repeated),
             },
             Some(_) | None => Ok(reply),
         }
@@ -96,9 +104,9 @@ impl GetOnly {
 }
 
 /// Returns 32 hexadecimal digits that no other request has. They need not be secret.
-fn nonce(now: Instant) -> Option<PlainId> {
-    static SENT: AtomicU64 = AtomicU64::new(0);
-    let count = SENT.fetch_add(1, Ordering::Relaxed);
+fn nonce(now: Instant) -> Option<InjectionSafeId> {
+    static NONCE_COUNTER: AtomicU64 = AtomicU64::new(0);
+    let count = NONCE_COUNTER.fetch_add(1, Ordering::Relaxed);
     let digest = Sha256::digest(format!("{now:?} {} {count}", std::process::id()));
-    PlainId::new(&hex(digest.get(..16)?))
+    InjectionSafeId::new(&encode_hex(digest.get(..16)?))
 }

@@ -4,28 +4,28 @@
 //! 2025-03-31.basil, and not at all in later ones. The version in which the charge is read makes no
 //! difference, so the refunds themselves have to show which applies.
 
-use payments::evidence::{ObservedMoney, Refund, RefundState};
+use payments::evidence::{ChargeAmounts, Refund, RefundState};
 use payments::time::{Seconds, age};
 
-use super::super::adapter::{Adapter, Uncaptured};
+use super::super::adapter::{Adapter, UncapturedAmountPolicy};
 use super::super::json::Json;
-use super::super::object::ObjectKind;
-use super::instant_at;
+use super::super::object::ProviderObjectKind;
+use super::timestamp_at_pointer;
 
-/// A refund that was made within this time of the capture belongs to it.
-const WITH_THE_CAPTURE: Seconds = Seconds(120);
+/// A refund that was made within this time of the capture is treated as part of that capture.
+const CAPTURE_REFUND_WINDOW: Seconds = Seconds(120);
 
-/// Whether the refunded amount of a response includes the released rest.
+/// Whether the refunded amount of a response includes the released, uncaptured part of an authorisation hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Release {
+pub enum HoldReleaseInRefunds {
     NotCounted,
     Counted,
     /// The first refund has exactly the released amount, and the time of the capture is not known.
     Assumed,
 }
 
-impl Release {
-    pub fn caveat(self) -> Option<String> {
+impl HoldReleaseInRefunds {
+    pub fn assumed_release_warning(self) -> Option<String> {
         (self == Self::Assumed).then(|| {
             "A refund of exactly the uncaptured amount counts as the release of the hold, because \
              the time of the capture could not be read."
@@ -34,22 +34,23 @@ impl Release {
     }
 }
 
-/// Takes the released rest out of the refunded amount and out of the refunds.
-pub fn subtract(
+/// Removes the released, uncaptured part of an authorisation hold from the refunded amount and from the list of
+/// refunds.
+pub fn subtract_released_hold(
     adapter: &Adapter,
-    object: &ObjectKind,
+    object: &ProviderObjectKind,
     json: &Json,
-    money: &mut ObservedMoney,
+    money: &mut ChargeAmounts,
     refunds: &mut Vec<Refund>,
-) -> Release {
-    let (Uncaptured::CountsAsRefunded, Some(taken), Some(back)) =
+) -> HoldReleaseInRefunds {
+    let (UncapturedAmountPolicy::CountsAsRefunded, Some(taken), Some(back)) =
         (adapter.uncaptured, money.captured, money.refunded)
     else {
-        return Release::NotCounted;
+        return HoldReleaseInRefunds::NotCounted;
     };
     let rest = money.amount.saturating_sub(taken);
     if rest <= 0 || back < rest {
-        return Release::NotCounted;
+        return HoldReleaseInRefunds::NotCounted;
     }
     let made = || {
         refunds
@@ -64,21 +65,23 @@ pub fn subtract(
     });
     let in_full = object.fields.refunded_in_full.as_ref();
     let release = if back > taken {
-        Release::Counted
-    } else if in_full.and_then(|at| json.at(at)) == Some(&Json::Truth(true)) {
-        Release::NotCounted
+        HoldReleaseInRefunds::Counted
+    } else if in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)) {
+        HoldReleaseInRefunds::NotCounted
     } else if !is_listed {
-        Release::Counted
+        HoldReleaseInRefunds::Counted
     } else if first.is_none() {
-        Release::NotCounted
+        HoldReleaseInRefunds::NotCounted
     } else {
         match first_at.zip(captured_at(adapter, object, json)) {
-            Some((at, capture)) if age(capture, at) > WITH_THE_CAPTURE => Release::NotCounted,
-            Some(_) => Release::Counted,
-            None => Release::Assumed,
+            Some((at, capture)) if age(capture, at) > CAPTURE_REFUND_WINDOW => {
+                HoldReleaseInRefunds::NotCounted
+            }
+            Some(_) => HoldReleaseInRefunds::Counted,
+            None => HoldReleaseInRefunds::Assumed,
         }
     };
-    if release != Release::NotCounted {
+    if release != HoldReleaseInRefunds::NotCounted {
         money.refunded = Some(back.saturating_sub(rest));
         if let Some(first) = first {
             refunds.remove(first);
@@ -90,14 +93,14 @@ pub fn subtract(
 /// The time of the capture. A charge that shows no sign of a later capture was captured when it was paid.
 fn captured_at(
     adapter: &Adapter,
-    object: &ObjectKind,
+    object: &ProviderObjectKind,
     json: &Json,
 ) -> Option<payments::time::Instant> {
     let fields = &object.fields;
     let parent = object.parent.iter().map(|parent| &parent.id);
     let mut signs = parent.chain(&fields.hold_expires);
-    let may_be_later = signs.any(|at| json.at(at).is_some());
+    let may_be_later = signs.any(|at| json.value_at(at).is_some());
     let paid_at = fields.paid_at.as_ref().filter(|_| !may_be_later);
-    instant_at(adapter, json, fields.captured_at.as_ref())
-        .or_else(|| instant_at(adapter, json, paid_at))
+    timestamp_at_pointer(adapter, json, fields.captured_at.as_ref())
+        .or_else(|| timestamp_at_pointer(adapter, json, paid_at))
 }

@@ -15,12 +15,12 @@ use payments::evidence::{Evidence, LookupOutcome, Observed};
 use payments::ids::{Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
 use payments::query::Query;
 
-use provider::{Adapter, HttpProvider, Limits, built_in, read_adapter};
+use provider::{Adapter, HttpProvider, ProviderRequestLimits, built_in_adapter, read_adapter};
 use server::Server;
 
 /// Short limits: the tests wait for time-outs.
-fn limits() -> Limits {
-    Limits {
+fn limits() -> ProviderRequestLimits {
+    ProviderRequestLimits {
         request: Duration::from_millis(400),
         whole: Duration::from_millis(1_500),
         body: 64 * 1024,
@@ -30,11 +30,16 @@ fn limits() -> Limits {
 }
 
 fn lab() -> Adapter {
-    built_in("lab").unwrap()
+    built_in_adapter("lab").unwrap()
 }
 
 fn open(adapter: Adapter, server: &Server) -> HttpProvider {
-    HttpProvider::open(adapter.at(server.address()), &|_| None, limits()).unwrap()
+    HttpProvider::open(
+        adapter.with_base_address(server.address()),
+        &|_| None,
+        limits(),
+    )
+    .unwrap()
 }
 
 /// A record that carries every id.
@@ -109,9 +114,9 @@ fn unreachable(evidence: &Evidence, part: &str) {
 
 #[test]
 fn every_built_in_adapter_reads() {
-    for (name, text) in provider::BUILT_IN.iter().copied() {
+    for (name, text) in provider::BUILT_IN_ADAPTERS.iter().copied() {
         let adapter = read_adapter(text).unwrap_or_else(|mistakes| panic!("{name}: {mistakes:?}"));
         assert_eq!(adapter.name.as_str(), name);
     }
-    assert!(built_in("adyen").is_none());
+    assert!(built_in_adapter("adyen").is_none());
 }

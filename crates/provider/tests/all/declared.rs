@@ -6,16 +6,20 @@ use provider::declared::*;
 #[test]
 fn every_mistake_is_found_with_its_line() {
     let text = "name = 5\ntime = \"soon\"\nnmae = \"x\"\n\n[below]\nodd = true\nmany = [1]\n";
-    let reading = Reading::new(text);
-    let mut top = reading.top();
-    assert!(top.required("name").is_none());
-    assert!(top.duration("time").is_none());
-    assert!(top.required("other").is_none());
-    let mut below = top.section("below").unwrap();
-    assert!(below.texts("many").is_none());
-    below.close();
-    top.close();
-    let reported: Vec<String> = reading.mistakes().iter().map(Mistake::to_string).collect();
+    let reading = TomlReader::new(text);
+    let mut top = reading.root_table();
+    assert!(top.read_required_string("name").is_none());
+    assert!(top.read_duration("time").is_none());
+    assert!(top.read_required_string("other").is_none());
+    let mut below = top.read_subtable("below").unwrap();
+    assert!(below.read_string_list("many").is_none());
+    below.report_unknown_keys();
+    top.report_unknown_keys();
+    let reported: Vec<String> = reading
+        .into_errors()
+        .iter()
+        .map(TomlFileError::to_string)
+        .collect();
     assert_eq!(
         reported,
         [
@@ -31,11 +35,11 @@ fn every_mistake_is_found_with_its_line() {
 
 #[test]
 fn a_file_that_does_not_parse_still_reports_the_rest() {
-    let reading = Reading::new("a = \nb = 3\n[c\nd = 1\n");
-    let mut top = reading.top();
-    assert!(top.text("b").is_none());
-    top.close();
-    let lines: Vec<usize> = reading.mistakes().iter().map(|m| m.line).collect();
+    let reading = TomlReader::new("a = \nb = 3\n[c\nd = 1\n");
+    let mut top = reading.root_table();
+    assert!(top.read_string("b").is_none());
+    top.report_unknown_keys();
+    let lines: Vec<usize> = reading.into_errors().iter().map(|m| m.line).collect();
     assert!(
         lines.contains(&1) && lines.contains(&2) && lines.contains(&3),
         "{lines:?}"

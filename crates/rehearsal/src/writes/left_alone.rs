@@ -4,37 +4,46 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::{Case, Mismatches, PlannedStep, Scene, Target, example};
-use crate::changes::Change;
-use crate::history::{MappedTable, Part, Step, TableColumn};
-use crate::report::{Difference, Tally};
-use crate::value::{Mismatch, StoredTime, is_empty};
+use super::{
+    ColumnMismatches, PlannedRecoveryWrites, PlannedWriteTarget, RecoveryStepRehearsal,
+    RehearsedOperation, describe_first_mismatch,
+};
+use crate::changes::ColumnChangeOnCompletion;
+use crate::history::{MappedTable, OperationRowKind, RehearsedRecoveryStep, TableColumn};
+use crate::report::{RehearsalDifference, RehearsalReportBuilder};
+use crate::value::{StoredTime, ValueMismatch, is_empty};
 
-impl Scene<'_> {
-    pub(super) fn compare_left_alone(
+impl RecoveryStepRehearsal<'_> {
+    pub(super) fn compare_unwritten_columns(
         &self,
-        planned: &PlannedStep,
-        part: Part,
+        planned: &PlannedRecoveryWrites,
+        part: OperationRowKind,
         table: &MappedTable,
-        tally: &mut Tally<'_>,
+        tally: &mut RehearsalReportBuilder<'_>,
     ) {
         // The order of a declined payment is usually cancelled much later, or paid in another way.
-        if part == Part::Order && self.step == Step::Fail {
+        if part == OperationRowKind::Order && self.step == RehearsedRecoveryStep::Fail {
             return;
         }
-        let is_inserted = part == Part::Payment && self.history.inserts_payment();
+        let is_inserted =
+            part == OperationRowKind::Payment && self.history.inserts_payment_row_on_completion();
         let row = planned.rows.iter().find(|row| match row.target {
-            Target::Update(own) => own == part,
-            Target::InsertPayment => part == Part::Payment,
-            Target::Insert(_) => false,
+            PlannedWriteTarget::Update(own) => own == part,
+            PlannedWriteTarget::InsertPayment => part == OperationRowKind::Payment,
+            PlannedWriteTarget::Insert(_) => false,
         });
         if is_inserted && row.is_none() {
             let was_written: Vec<bool> = self
                 .cases
                 .iter()
-                .map(|case| case.operation.row(part).is_some())
+                .map(|case| case.operation.row_showing_outcome(part).is_some())
                 .collect();
-            return self.compare_omitted(planned, &table.name, &was_written, tally);
+            return self.report_insert_missing_from_resume(
+                planned,
+                &table.name,
+                &was_written,
+                tally,
+            );
         }
         let written: BTreeSet<&str> = row
             .iter()
@@ -47,27 +56,30 @@ impl Scene<'_> {
             .iter()
             .filter(|column| !written.contains(column.name.as_str()))
         {
-            let change = self.changes.of(part, &column.name);
-            if *change == Change::Unclear && !is_inserted {
+            let change = self.changes.for_column(part, &column.name);
+            if *change == ColumnChangeOnCompletion::Unclear && !is_inserted {
                 unclear.push(column.name.as_str());
             }
-            let mismatches: Mismatches<'_, '_> = self
+            let mismatches: ColumnMismatches<'_, '_> = self
                 .cases
                 .iter()
                 .filter_map(|case| {
-                    let theirs = case.operation.row(part)?.get(&column.name)?;
+                    let theirs = case
+                        .operation
+                        .row_showing_outcome(part)?
+                        .get(&column.name)?;
                     let mismatch = if is_inserted {
-                        case.missing_in_new_row(column, theirs)
+                        case.default_value_mismatch(column, theirs)
                     } else {
-                        self.left_alone(case, part, table, column, theirs)
+                        self.unwritten_column_mismatch(case, part, table, column, theirs)
                     };
                     Some((case, mismatch?))
                 })
                 .collect();
             // An optional column of a new row, or a time that only some rows had changed, is not the service's last write.
-            let needs_majority = is_inserted || !change.is_proven();
+            let needs_majority = is_inserted || !change.is_confirmed_by_sampled_rows();
             if !needs_majority || mismatches.len() * 10 >= self.cases.len() * 9 {
-                self.report_left_alone(
+                self.report_unwritten_column(
                     row.map_or(planned.line, |row| row.line),
                     part,
                     table,
@@ -83,47 +95,51 @@ impl Scene<'_> {
                 unclear.join(", "),
                 table.name
             );
-            self.not_judged(&what, tally);
+            self.add_inconclusive_note(&what, tally);
         }
     }
 
-    fn left_alone(
+    fn unwritten_column_mismatch(
         &self,
-        case: &Case<'_>,
-        part: Part,
+        case: &RehearsedOperation<'_>,
+        part: OperationRowKind,
         table: &MappedTable,
         column: &TableColumn,
         theirs: &Value,
-    ) -> Option<Mismatch> {
+    ) -> Option<ValueMismatch> {
         if column.role.as_deref() == Some("updated_at") && !table.has_triggers {
             let created = table
                 .columns
                 .iter()
                 .find(|other| other.role.as_deref() == Some("created_at"))?;
-            let ours = case.operation.row(part)?.get(&created.name)?;
-            let time = |value| Some(StoredTime::read(value, case.finished_at)?.at);
+            let ours = case
+                .operation
+                .row_showing_outcome(part)?
+                .get(&created.name)?;
+            let time = |value| Some(StoredTime::from_stored_value(value, case.finished_at)?.at);
             let was_touched = (time(theirs)? - time(ours)?).num_milliseconds() > 100;
-            return was_touched.then(|| Mismatch {
+            return was_touched.then(|| ValueMismatch {
                 path: Vec::new(),
                 ours: ours.clone(),
                 theirs: theirs.clone(),
             });
         }
-        let change = self.changes.of(part, &column.name);
-        let before = change.undo(theirs, case.operation.detail.record.created_at);
-        case.comparison().mismatch(&before, theirs)
+        let change = self.changes.for_column(part, &column.name);
+        let before = change.value_before_change(theirs, case.operation.detail.record.created_at);
+        case.value_comparer().first_mismatch(&before, theirs)
     }
 
-    fn report_left_alone(
+    fn report_unwritten_column(
         &self,
         line: usize,
-        part: Part,
+        part: OperationRowKind,
         table: &MappedTable,
         column: &str,
-        mismatches: &Mismatches<'_, '_>,
-        tally: &mut Tally<'_>,
+        mismatches: &ColumnMismatches<'_, '_>,
+        tally: &mut RehearsalReportBuilder<'_>,
     ) {
-        let Some((case, [place, ours, theirs])) = example(column, mismatches) else {
+        let Some((case, [place, ours, theirs])) = describe_first_mismatch(column, mismatches)
+        else {
             return;
         };
         let ours = if ours == theirs {
@@ -136,63 +152,68 @@ impl Scene<'_> {
         } else {
             ""
         };
-        let difference = Difference {
+        let difference = RehearsalDifference {
             detail: format!(
                 "For {}, a resume would leave {place} at {ours}, and your service wrote {theirs}.",
                 case.operation.label()
             ),
             fix: format!(
                 "{}: set {column} in {} = {{ … }}{unless}.",
-                self.history.place(line),
-                part.relation()
+                self.history.config_location(line),
+                part.relation_name()
             ),
-            ..self.difference(&table.name, Some(column))
+            ..self.new_difference(&table.name, Some(column))
         };
-        tally.differ(mismatches.iter().map(|(case, _)| case.nth), difference);
+        tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
 
-    pub(super) fn compare_omitted(
+    pub(super) fn report_insert_missing_from_resume(
         &self,
-        planned: &PlannedStep,
+        planned: &PlannedRecoveryWrites,
         table: &str,
         was_written: &[bool],
-        tally: &mut Tally<'_>,
+        tally: &mut RehearsalReportBuilder<'_>,
     ) {
         let with_row = self
             .cases
             .iter()
             .zip(was_written)
             .filter(|(_, was_written)| **was_written);
-        let with_row: Vec<&Case<'_>> = with_row.map(|(case, _)| case).collect();
+        let with_row: Vec<&RehearsedOperation<'_>> = with_row.map(|(case, _)| case).collect();
         let Some(first) = with_row
             .first()
             .filter(|_| with_row.len() * 2 > self.cases.len())
         else {
             return;
         };
-        let difference = Difference {
+        let difference = RehearsalDifference {
             detail: format!(
                 "For {}, your service wrote a row of {table}, and a resume would write none.",
                 first.operation.label()
             ),
             fix: format!(
                 "{}: add insert.{table} = {{ … }}, unless one of your triggers writes that row.",
-                self.history.place(planned.line)
+                self.history.config_location(planned.line)
             ),
-            ..self.difference(table, Some("*"))
+            ..self.new_difference(table, Some("*"))
         };
-        tally.differ(with_row.iter().map(|case| case.nth), difference);
+        tally.add_difference(with_row.iter().map(|case| case.nth), difference);
     }
 }
 
-impl Case<'_> {
-    /// Compares the default of a column that a new row does not name. One that the server computes equals anything.
-    fn missing_in_new_row(&self, column: &TableColumn, theirs: &Value) -> Option<Mismatch> {
+impl RehearsedOperation<'_> {
+    /// Compares the service's value with the default of a column that a new row does not set. A default that the server
+    /// computes matches any value.
+    fn default_value_mismatch(
+        &self,
+        column: &TableColumn,
+        theirs: &Value,
+    ) -> Option<ValueMismatch> {
         let ours = match &column.default {
             Some(_) => column.constant_default()?,
             None if is_empty(theirs) => return None,
             None => Value::Null,
         };
-        self.comparison().mismatch(&ours, theirs)
+        self.value_comparer().first_mismatch(&ours, theirs)
     }
 }

@@ -7,33 +7,33 @@ use std::path::Path;
 
 use payments::time::{self, Instant, Seconds};
 
-use super::FollowError;
-use crate::split::Splitter;
-use crate::tally::Tally;
+use super::LogFollowError;
+use crate::split::LineSplitter;
+use crate::tally::LogResponseCounter;
 
 /// The most bytes that one call reads.
-pub(super) const PIECE: u64 = 1024 * 1024;
+pub(super) const READ_CHUNK_BYTES: u64 = 1024 * 1024;
 
 /// How many bytes are compared to recognise a file's content.
-const FINGERPRINT: u64 = 1024;
+const FINGERPRINT_BYTES: u64 = 1024;
 
 #[derive(Debug)]
-pub(super) struct Cursor {
+pub(super) struct LogFileCursor {
     file: File,
     /// The device and the inode.
     identity: (u64, u64),
     offset: u64,
     /// The bytes just before `offset`, as they were when they were read.
     last_bytes: Vec<u8>,
-    splitter: Splitter,
+    splitter: LineSplitter,
     idle_since: Option<Instant>,
 }
 
-impl Cursor {
-    pub(super) fn open(path: &Path) -> Result<Self, FollowError> {
+impl LogFileCursor {
+    pub(super) fn open(path: &Path) -> Result<Self, LogFollowError> {
         // Opening a named pipe would wait for a writer.
         if !path.metadata()?.is_file() {
-            return Err(FollowError::NotRegular);
+            return Err(LogFollowError::NotRegular);
         }
         let file = File::open(path)?;
         let metadata = file.metadata()?;
@@ -42,7 +42,7 @@ impl Cursor {
             identity: (metadata.dev(), metadata.ino()),
             offset: 0,
             last_bytes: Vec::new(),
-            splitter: Splitter::default(),
+            splitter: LineSplitter::default(),
             idle_since: None,
         })
     }
@@ -55,32 +55,36 @@ impl Cursor {
     pub(super) fn skip_to(&mut self, offset: u64) {
         if offset > 0 {
             self.offset = offset;
-            self.splitter = Splitter::mid_line();
+            self.splitter = LineSplitter::starting_mid_line();
         }
     }
 
-    /// Counts the lines of the next piece, and returns its length.
-    pub(super) fn read_into(&mut self, tally: &mut Tally, now: Instant) -> io::Result<u64> {
-        let bytes = read_at(&self.file, self.offset, PIECE)?;
+    /// Counts the log lines in the next chunk of the file, and returns the chunk's length in bytes.
+    pub(super) fn count_next_chunk(
+        &mut self,
+        tally: &mut LogResponseCounter,
+        now: Instant,
+    ) -> io::Result<u64> {
+        let bytes = read_bytes_at_offset(&self.file, self.offset, READ_CHUNK_BYTES)?;
         if bytes.is_empty() {
             return Ok(0);
         }
         self.splitter.push(&bytes, |line| {
-            tally.add(line, now);
+            tally.count_line(line, now);
         });
-        self.offset += length_of(&bytes);
+        self.offset += byte_length(&bytes);
         self.last_bytes.extend_from_slice(&bytes);
-        let kept = usize::try_from(FINGERPRINT).unwrap_or_default();
+        let kept = usize::try_from(FINGERPRINT_BYTES).unwrap_or_default();
         let surplus = self.last_bytes.len().saturating_sub(kept);
         self.last_bytes = self.last_bytes.split_off(surplus);
         self.idle_since = None;
-        Ok(length_of(&bytes))
+        Ok(byte_length(&bytes))
     }
 
     /// Counts a last line that will never get its line ending.
-    pub(super) fn finish(&mut self, tally: &mut Tally, now: Instant) {
-        self.splitter.finish(|line| {
-            tally.add(line, now);
+    pub(super) fn count_unterminated_line(&mut self, tally: &mut LogResponseCounter, now: Instant) {
+        self.splitter.finish_line(|line| {
+            tally.count_line(line, now);
         });
     }
 
@@ -98,8 +102,11 @@ impl Cursor {
         self.matches_last_bytes(&self.file).is_ok_and(|same| !same)
     }
 
-    /// Moves this position to the first of the files that is a copy of what was read.
-    pub(super) fn continue_in(self, mut copies: impl Iterator<Item = Self>) -> Option<Self> {
+    /// Moves this read position to the first of the given files that is a copy of the log content already read.
+    pub(super) fn continue_in_rotated_copy(
+        self,
+        mut copies: impl Iterator<Item = Self>,
+    ) -> Option<Self> {
         let copy = copies.find(|copy| self.matches_last_bytes(&copy.file).unwrap_or(false))?;
         Some(Self {
             file: copy.file,
@@ -109,19 +116,24 @@ impl Cursor {
     }
 
     /// Whether the other file starts with the same bytes as this one.
-    pub(super) fn begins_like(&self, other: &Self) -> bool {
-        let start_of = |cursor: &Self| read_at(&cursor.file, 0, FINGERPRINT).unwrap_or_default();
+    pub(super) fn has_same_first_bytes(&self, other: &Self) -> bool {
+        let start_of = |cursor: &Self| {
+            read_bytes_at_offset(&cursor.file, 0, FINGERPRINT_BYTES).unwrap_or_default()
+        };
         start_of(other).starts_with(&start_of(self))
     }
 
     fn matches_last_bytes(&self, file: &File) -> io::Result<bool> {
-        let length = length_of(&self.last_bytes);
-        Ok(read_at(file, self.offset.saturating_sub(length), length)? == self.last_bytes)
+        let length = byte_length(&self.last_bytes);
+        Ok(
+            read_bytes_at_offset(file, self.offset.saturating_sub(length), length)?
+                == self.last_bytes,
+        )
     }
 }
 
 /// Reads `most` bytes at an offset, or fewer where the file ends.
-pub(super) fn read_at(file: &File, offset: u64, most: u64) -> io::Result<Vec<u8>> {
+pub(super) fn read_bytes_at_offset(file: &File, offset: u64, most: u64) -> io::Result<Vec<u8>> {
     let length = file.metadata()?.len().saturating_sub(offset).min(most);
     let mut bytes = vec![0; usize::try_from(length).unwrap_or_default()];
     match file.read_exact_at(&mut bytes, offset) {
@@ -132,6 +144,6 @@ pub(super) fn read_at(file: &File, offset: u64, most: u64) -> io::Result<Vec<u8>
     }
 }
 
-fn length_of(bytes: &[u8]) -> u64 {
+fn byte_length(bytes: &[u8]) -> u64 {
     u64::try_from(bytes.len()).unwrap_or(u64::MAX)
 }

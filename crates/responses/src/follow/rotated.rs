@@ -20,7 +20,7 @@ pub(super) struct RotatedFile {
 }
 
 /// Lists the rotated files beside a log that were written after `since`, the oldest first.
-pub(super) fn find(log: &Path, since: Instant) -> Vec<RotatedFile> {
+pub(super) fn find_rotated_files(log: &Path, since: Instant) -> Vec<RotatedFile> {
     // A link such as Kubernetes's /var/log/containers/NAME.log has its rotations beside its target.
     let log = log.canonicalize().unwrap_or_else(|_| log.to_owned());
     let (Some(folder), Some(name)) = (log.parent(), log.file_name()) else {
@@ -29,7 +29,8 @@ pub(super) fn find(log: &Path, since: Instant) -> Vec<RotatedFile> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut found: Vec<RotatedFile> = entries
         .filter_map(|entry| {
-            let compression = classify(name.to_str()?, entry.file_name().to_str()?)?;
+            let compression =
+                rotated_file_compression(name.to_str()?, entry.file_name().to_str()?)?;
             Some(RotatedFile {
                 path: entry.path(),
                 modified: entry.metadata().ok()?.modified().ok()?.into(),
@@ -43,8 +44,9 @@ pub(super) fn find(log: &Path, since: Instant) -> Vec<RotatedFile> {
     found
 }
 
-/// Recognises `access.log.1`, `access.log-20260302` and `access-2026-03-02T09-00-00.000.log`.
-fn classify(log: &str, candidate: &str) -> Option<Compression> {
+/// Returns the compression of `candidate` if it is a rotated file of `log`. It recognises `access.log.1`,
+/// `access.log-20260302` and `access-2026-03-02T09-00-00.000.log`.
+fn rotated_file_compression(log: &str, candidate: &str) -> Option<Compression> {
     let uncompressed = COMPRESSED_ENDINGS
         .iter()
         .find_map(|ending| candidate.strip_suffix(ending));

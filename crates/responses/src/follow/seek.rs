@@ -3,55 +3,67 @@
 use std::fs::File;
 use std::io;
 
-use payments::rates::Rates;
+use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
 
-use super::cursor::read_at;
-use crate::HOUR;
-use crate::line::{Entry, Parser};
-use crate::split::Splitter;
+use super::cursor::read_bytes_at_offset;
+use crate::RESPONSE_COUNT_WINDOW;
+use crate::line::{AccessLogParser, ParsedLogLine};
+use crate::split::LineSplitter;
 
-/// The bytes that one step of the search reads.
-const PROBE: u64 = 64 * 1024;
+/// The number of bytes that one probe of the binary search through the log file reads.
+const SEARCH_BLOCK_BYTES: u64 = 64 * 1024;
 
-/// The most bytes that are read for the charts. The last five minutes are read whatever their size.
-pub const HISTORY: u64 = 64 * 1024 * 1024;
+/// The most log bytes that are read for the charts. The last five minutes are read whatever their size.
+pub const MAX_HISTORY_BYTES: u64 = 64 * 1024 * 1024;
 
 /// How far lines may be out of order. Some servers log a request with the time when it began.
-const DISORDER: Seconds = Seconds(120);
+const OUT_OF_ORDER_TOLERANCE: Seconds = Seconds(120);
 
 /// Returns the offset from which the file must be read.
-pub(super) fn find_start(file: &File, parser: &Parser, now: Instant) -> io::Result<u64> {
+pub(super) fn find_log_start_offset(
+    file: &File,
+    parser: &AccessLogParser,
+    now: Instant,
+) -> io::Result<u64> {
     let length = file.metadata()?.len();
-    let search =
-        |back: Seconds| bisect(file, length, DISORDER.before(back.before(now)), parser, now);
-    let hour = search(HOUR)?;
-    let limit = length.saturating_sub(HISTORY);
+    let search = |back: Seconds| {
+        bisect_by_line_time(
+            file,
+            length,
+            OUT_OF_ORDER_TOLERANCE.before(back.before(now)),
+            parser,
+            now,
+        )
+    };
+    let hour = search(RESPONSE_COUNT_WINDOW)?;
+    let limit = length.saturating_sub(MAX_HISTORY_BYTES);
     if hour >= limit {
         return Ok(hour);
     }
     // The search is unreliable if the newest lines have no readable time.
-    if newest_time(file, length.saturating_sub(PROBE), parser, now)?.is_none() {
+    if newest_time_in_block(file, length.saturating_sub(SEARCH_BLOCK_BYTES), parser, now)?.is_none()
+    {
         return Ok(limit);
     }
-    Ok(search(Rates::WINDOW)?.min(limit))
+    Ok(search(ResponseCountsPerMinute::RECENT_WINDOW)?.min(limit))
 }
 
 /// Returns an offset before which all lines are older than `since`.
-fn bisect(
+fn bisect_by_line_time(
     file: &File,
     length: u64,
     since: Instant,
-    parser: &Parser,
+    parser: &AccessLogParser,
     now: Instant,
 ) -> io::Result<u64> {
     let mut low = 0;
     let mut high = length;
-    while high - low > PROBE {
+    while high - low > SEARCH_BLOCK_BYTES {
         let middle = low.midpoint(high);
         // A block without a readable time moves the search backwards, because reading too much is
         // harmless.
-        if newest_time(file, middle, parser, now)?.is_some_and(|newest| newest < since) {
+        if newest_time_in_block(file, middle, parser, now)?.is_some_and(|newest| newest < since) {
             low = middle;
         } else {
             high = middle;
@@ -60,19 +72,22 @@ fn bisect(
     Ok(low)
 }
 
-/// Returns the newest time in a block, so that one line with a wrong clock cannot mislead the
+/// Returns the newest timestamp in a block of the log, so that one line with a wrong clock cannot mislead the binary
 /// search.
-fn newest_time(
+fn newest_time_in_block(
     file: &File,
     offset: u64,
-    parser: &Parser,
+    parser: &AccessLogParser,
     now: Instant,
 ) -> io::Result<Option<Instant>> {
     let mut newest = None;
-    Splitter::mid_line().push(&read_at(file, offset, PROBE)?, |line| {
-        if let Ok(Entry::Response(response)) = parser.parse(line, now) {
-            newest = newest.max(Some(response.at));
-        }
-    });
+    LineSplitter::starting_mid_line().push(
+        &read_bytes_at_offset(file, offset, SEARCH_BLOCK_BYTES)?,
+        |line| {
+            if let Ok(ParsedLogLine::Response(response)) = parser.parse(line, now) {
+                newest = newest.max(Some(response.at));
+            }
+        },
+    );
     Ok(newest)
 }

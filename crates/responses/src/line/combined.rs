@@ -3,28 +3,41 @@
 //! All three hold `[TIME] "REQUEST" STATUS`. The line is read from the left, so the referrer and
 //! the user agent, which a client chooses freely, cannot supply a status.
 
-use super::{Entry, Fault, Response, Zone, parse_status, path_of, shortened, split_request, time};
+use super::{
+    AssumedTimeZone, LogLineError, ParsedLogLine, Response, parse_http_status, request_path,
+    split_request_line, time, truncate_field_value,
+};
 
-pub(super) fn parse(line: &str, zone: Option<Zone>) -> Option<Result<Entry, Fault>> {
+pub(super) fn parse_combined_line(
+    line: &str,
+    zone: Option<AssumedTimeZone>,
+) -> Option<Result<ParsedLogLine, LogLineError>> {
     let (head, rest) = split_at_quote(line)?;
     let (_, stamp) = head.strip_suffix("] ")?.rsplit_once('[')?;
     Some(parse_response(stamp, rest, zone))
 }
 
-fn parse_response(stamp: &str, rest: &str, zone: Option<Zone>) -> Result<Entry, Fault> {
-    let (request, rest) = split_at_quote(rest).ok_or(Fault::UnknownFormat)?;
+fn parse_response(
+    stamp: &str,
+    rest: &str,
+    zone: Option<AssumedTimeZone>,
+) -> Result<ParsedLogLine, LogLineError> {
+    let (request, rest) = split_at_quote(rest).ok_or(LogLineError::UnknownFormat)?;
     let status = match rest.split_whitespace().next() {
         // The client went away before a response was sent.
-        Some("0" | "000" | "-") => return Ok(Entry::Message),
-        word => word.and_then(parse_status).ok_or(Fault::UnknownFormat)?,
+        Some("0" | "000" | "-") => return Ok(ParsedLogLine::Message),
+        word => word
+            .and_then(parse_http_status)
+            .ok_or(LogLineError::UnknownFormat)?,
     };
     // A request that is not HTTP, such as a TLS handshake on a plain port, matches no filter.
-    let (method, target) = split_request(request).unwrap_or((crate::ABSENT, ""));
-    Ok(Entry::Response(Response {
-        at: time::parse(stamp, zone)?,
+    let (method, target) =
+        split_request_line(request).unwrap_or((crate::MISSING_VALUE_PLACEHOLDER, ""));
+    Ok(ParsedLogLine::Response(Response {
+        at: time::parse_log_time(stamp, zone)?,
         status,
-        method: Some(shortened(method)),
-        path: Some(path_of(target)),
+        method: Some(truncate_field_value(method)),
+        path: Some(request_path(target)),
         key: None,
         scope: None,
         is_replay: false,

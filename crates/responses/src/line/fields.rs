@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use payments::time::Instant;
 
-use super::{Entry, Fault, Parser, Response};
-use super::{parse_status, path_of, shortened, split_request, time};
+use super::{AccessLogParser, LogLineError, ParsedLogLine, Response};
+use super::{parse_http_status, request_path, split_request_line, time, truncate_field_value};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Field {
+pub enum AccessLogField {
     Time,
     Status,
     Method,
@@ -20,10 +20,10 @@ pub enum Field {
     Replayed,
 }
 
-/// The names that the configuration sets. Every other field is looked for under its common names.
-pub type FieldNames = BTreeMap<Field, String>;
+/// The log field names that the configuration sets. Every other field is looked for under its common names.
+pub type ConfiguredLogFieldNames = BTreeMap<AccessLogField, String>;
 
-impl Field {
+impl AccessLogField {
     pub const ALL: [Self; 7] = [
         Self::Time,
         Self::Status,
@@ -39,7 +39,8 @@ impl Field {
         self.into()
     }
 
-    /// The names are tried in this order, and case does not matter.
+    /// Returns the names under which logs commonly write this field. They are tried in this order, and case does not
+    /// matter.
     fn common_names(self) -> &'static [&'static str] {
         match self {
             Self::Time => &[
@@ -141,48 +142,53 @@ impl Field {
     }
 }
 
-/// The named fields of one line.
+/// Gives access to the named fields of one JSON or logfmt log line.
 pub(super) trait Record {
     fn get(&self, name: &str) -> Option<Cow<'_, str>>;
 }
 
 /// Reads a line's fields. `prefix` is the text before them, which may hold the only time.
-pub(super) fn read_entry(
+pub(super) fn parse_structured_log_fields(
     record: &impl Record,
     prefix: &str,
-    parser: &Parser,
-) -> Result<Entry, Fault> {
-    let first = |field| values(record, field, &parser.fields).next();
+    parser: &AccessLogParser,
+) -> Result<ParsedLogLine, LogLineError> {
+    let first = |field| log_field_values(record, field, &parser.fields).next();
     // nginx's `$request` holds both the method and the target.
     let request = record.get("request");
-    let request = request.as_deref().and_then(split_request);
-    let method = first(Field::Method).or(request.map(|(method, _)| method.into()));
-    let status = values(record, Field::Status, &parser.fields).find_map(|text| parse_status(&text));
+    let request = request.as_deref().and_then(split_request_line);
+    let method = first(AccessLogField::Method).or(request.map(|(method, _)| method.into()));
+    let status = log_field_values(record, AccessLogField::Status, &parser.fields)
+        .find_map(|text| parse_http_status(&text));
     let Some(status) = status else {
-        return Ok(method.map_or(Entry::Message, |_| Entry::Request));
+        return Ok(method.map_or(ParsedLogLine::Message, |_| ParsedLogLine::Request));
     };
-    let target = first(Field::Path).or(request.map(|(_, target)| target.into()));
-    let is_replay = first(Field::Replayed).is_some_and(|flag| {
+    let target = first(AccessLogField::Path).or(request.map(|(_, target)| target.into()));
+    let is_replay = first(AccessLogField::Replayed).is_some_and(|flag| {
         ["true", "1", "yes"]
             .iter()
             .any(|yes| flag.eq_ignore_ascii_case(yes))
     });
-    Ok(Entry::Response(Response {
-        at: read_time(record, prefix, parser)?,
+    Ok(ParsedLogLine::Response(Response {
+        at: read_log_line_time(record, prefix, parser)?,
         status,
-        method: method.as_deref().map(shortened),
-        path: target.as_deref().map(path_of),
-        key: first(Field::Key).as_deref().map(shortened),
-        scope: first(Field::Scope).as_deref().map(shortened),
+        method: method.as_deref().map(truncate_field_value),
+        path: target.as_deref().map(request_path),
+        key: first(AccessLogField::Key)
+            .as_deref()
+            .map(truncate_field_value),
+        scope: first(AccessLogField::Scope)
+            .as_deref()
+            .map(truncate_field_value),
         is_replay,
     }))
 }
 
 /// The values that a field has under any of its names. Servers write `-` for an absent value.
-fn values<'r>(
+fn log_field_values<'r>(
     record: &'r impl Record,
-    field: Field,
-    configured: &'r FieldNames,
+    field: AccessLogField,
+    configured: &'r ConfiguredLogFieldNames,
 ) -> impl Iterator<Item = Cow<'r, str>> {
     let own = configured.get(&field).map(String::as_str);
     let common = field.common_names().iter().copied();
@@ -192,17 +198,21 @@ fn values<'r>(
         .filter(|value| !value.is_empty() && value != "-")
 }
 
-fn read_time(record: &impl Record, prefix: &str, parser: &Parser) -> Result<Instant, Fault> {
-    let in_fields =
-        values(record, Field::Time, &parser.fields).map(|text| time::parse(&text, parser.zone));
-    let in_prefix = std::iter::once_with(|| time::find(prefix, parser.zone));
+fn read_log_line_time(
+    record: &impl Record,
+    prefix: &str,
+    parser: &AccessLogParser,
+) -> Result<Instant, LogLineError> {
+    let in_fields = log_field_values(record, AccessLogField::Time, &parser.fields)
+        .map(|text| time::parse_log_time(&text, parser.zone));
+    let in_prefix = std::iter::once_with(|| time::find_time_in_prefix(prefix, parser.zone));
     let is_lograge = || {
         ["controller", "action"]
             .iter()
             .all(|name| record.get(name).is_some())
     };
-    match time::first_readable(in_fields.chain(in_prefix)) {
-        Err(Fault::NoTime) if is_lograge() => Err(Fault::NoTimeFromLograge),
+    match time::first_parsed_time(in_fields.chain(in_prefix)) {
+        Err(LogLineError::NoTime) if is_lograge() => Err(LogLineError::NoTimeFromLograge),
         at => at,
     }
 }

@@ -4,12 +4,15 @@ use std::borrow::Cow;
 
 use super::combined::split_at_quote;
 use super::fields::{self, Record};
-use super::{Entry, Fault, Parser};
+use super::{AccessLogParser, LogLineError, ParsedLogLine};
 
-struct Pairs<'a>(Vec<(&'a str, &'a str)>);
+struct LogfmtPairs<'a>(Vec<(&'a str, &'a str)>);
 
-pub(super) fn parse(line: &str, parser: &Parser) -> Option<Result<Entry, Fault>> {
-    let pairs = read_pairs(line)?;
+pub(super) fn parse_logfmt_line(
+    line: &str,
+    parser: &AccessLogParser,
+) -> Option<Result<ParsedLogLine, LogLineError>> {
+    let pairs = parse_logfmt_pairs(line)?;
     // A single pair is more likely a sentence with an equals sign in it.
     if pairs.len() < 2 {
         return None;
@@ -18,11 +21,16 @@ pub(super) fn parse(line: &str, parser: &Parser) -> Option<Result<Entry, Fault>>
     let prefix = before_first_value
         .rsplit_once(' ')
         .map_or("", |(prefix, _)| prefix);
-    Some(fields::read_entry(&Pairs(pairs), prefix, parser))
+    Some(fields::parse_structured_log_fields(
+        &LogfmtPairs(pairs),
+        prefix,
+        parser,
+    ))
 }
 
-/// Skips words without a value. Returns `None` when a quote is never closed.
-fn read_pairs(mut rest: &str) -> Option<Vec<(&str, &str)>> {
+/// Reads the `name=value` pairs of a line, and skips words without a value. Returns `None` when a quote is never
+/// closed.
+fn parse_logfmt_pairs(mut rest: &str) -> Option<Vec<(&str, &str)>> {
     let mut pairs = Vec::new();
     while let Some(at) = rest.find(['=', '"']) {
         let (words, after) = rest.split_at_checked(at)?;
@@ -45,7 +53,7 @@ fn read_pairs(mut rest: &str) -> Option<Vec<(&str, &str)>> {
     Some(pairs)
 }
 
-impl Record for Pairs<'_> {
+impl Record for LogfmtPairs<'_> {
     fn get(&self, name: &str) -> Option<Cow<'_, str>> {
         let (_, value) = self
             .0

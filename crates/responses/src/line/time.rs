@@ -5,17 +5,17 @@ use std::str::FromStr;
 use chrono::{DateTime, FixedOffset, Local, NaiveDateTime, TimeZone as _};
 use payments::time::Instant;
 
-use super::Fault;
+use super::LogLineError;
 
-/// The zone of times that name none.
+/// The time zone that is assumed for timestamps without one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Zone {
+pub enum AssumedTimeZone {
     Fixed(FixedOffset),
     /// The zone of this machine, or of the variable `TZ`.
     Local,
 }
 
-impl FromStr for Zone {
+impl FromStr for AssumedTimeZone {
     type Err = chrono::ParseError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -27,14 +27,14 @@ impl FromStr for Zone {
     }
 }
 
-const WITH_ZONE: [&str; 4] = [
+const TIME_FORMATS_WITH_ZONE: [&str; 4] = [
     "%d/%b/%Y:%H:%M:%S%.f %z",
     "%Y-%m-%dT%H:%M:%S%.f%#z",
     "%Y-%m-%d %H:%M:%S%.f %#z",
     "%Y/%m/%d %H:%M:%S%.f %#z",
 ];
 
-const WITHOUT_ZONE: [&str; 5] = [
+const TIME_FORMATS_WITHOUT_ZONE: [&str; 5] = [
     "%Y-%m-%dT%H:%M:%S%.f",
     "%Y-%m-%d %H:%M:%S%.f",
     "%Y/%m/%d %H:%M:%S%.f",
@@ -42,16 +42,22 @@ const WITHOUT_ZONE: [&str; 5] = [
     "%d/%b/%Y %H:%M:%S%.f",
 ];
 
-pub(super) fn parse(text: &str, zone: Option<Zone>) -> Result<Instant, Fault> {
+pub(super) fn parse_log_time(
+    text: &str,
+    zone: Option<AssumedTimeZone>,
+) -> Result<Instant, LogLineError> {
     let seconds = match parse_epoch(text) {
         Some(seconds) => seconds,
-        None => parse_calendar(text, zone)?,
+        None => parse_calendar_time(text, zone)?,
     };
-    Instant::from_timestamp(seconds, 0).ok_or(Fault::NoTime)
+    Instant::from_timestamp(seconds, 0).ok_or(LogLineError::NoTime)
 }
 
 /// Finds a date and time in the prefix of a line, written as one word or as two.
-pub(super) fn find(prefix: &str, zone: Option<Zone>) -> Result<Instant, Fault> {
+pub(super) fn find_time_in_prefix(
+    prefix: &str,
+    zone: Option<AssumedTimeZone>,
+) -> Result<Instant, LogLineError> {
     let words: Vec<&str> = prefix
         .split([' ', '[', ']'])
         .filter(|word| !word.is_empty())
@@ -61,23 +67,23 @@ pub(super) fn find(prefix: &str, zone: Option<Zone>) -> Result<Instant, Fault> {
         .into_iter()
         .flat_map(|length| words.windows(length))
         .filter(|words| words.first().is_some_and(|word| is_date_like(word)))
-        .map(|words| parse(&words.join(" "), zone));
-    first_readable(candidates)
+        .map(|words| parse_log_time(&words.join(" "), zone));
+    first_parsed_time(candidates)
 }
 
 fn is_date_like(word: &str) -> bool {
     word.starts_with(|first: char| first.is_ascii_digit()) && word.contains(['-', '/'])
 }
 
-/// Returns the first time that was read, or else the most useful reason.
-pub(super) fn first_readable(
-    candidates: impl Iterator<Item = Result<Instant, Fault>>,
-) -> Result<Instant, Fault> {
-    let mut fault = Fault::NoTime;
+/// Returns the first time that could be parsed, or else the most useful of the errors.
+pub(super) fn first_parsed_time(
+    candidates: impl Iterator<Item = Result<Instant, LogLineError>>,
+) -> Result<Instant, LogLineError> {
+    let mut fault = LogLineError::NoTime;
     for candidate in candidates {
         match candidate {
             Ok(at) => return Ok(at),
-            Err(Fault::NoZone) => fault = Fault::NoZone,
+            Err(LogLineError::NoZone) => fault = LogLineError::NoZone,
             Err(_) => {}
         }
     }
@@ -100,7 +106,7 @@ fn parse_epoch(text: &str) -> Option<i64> {
     digits.get(..10)?.parse().ok()
 }
 
-fn parse_calendar(text: &str, zone: Option<Zone>) -> Result<i64, Fault> {
+fn parse_calendar_time(text: &str, zone: Option<AssumedTimeZone>) -> Result<i64, LogLineError> {
     if let Ok(at) = DateTime::parse_from_rfc3339(text) {
         return Ok(at.timestamp());
     }
@@ -108,21 +114,21 @@ fn parse_calendar(text: &str, zone: Option<Zone>) -> Result<i64, Fault> {
     let text = text.replace(',', ".").replace(" +0000 UTC", " UTC");
     let text = text.replace(" UTC", " +0000");
     let with_zone = |form: &&str| DateTime::parse_from_str(&text, form).ok();
-    if let Some(at) = WITH_ZONE.iter().find_map(with_zone) {
+    if let Some(at) = TIME_FORMATS_WITH_ZONE.iter().find_map(with_zone) {
         return Ok(at.timestamp());
     }
     let without_zone = |form: &&str| NaiveDateTime::parse_from_str(&text, form).ok();
-    let naive = WITHOUT_ZONE
+    let naive = TIME_FORMATS_WITHOUT_ZONE
         .iter()
         .find_map(without_zone)
-        .ok_or(Fault::NoTime)?;
-    let seconds = match zone.ok_or(Fault::NoZone)? {
-        Zone::Fixed(offset) => offset.from_local_datetime(&naive).single(),
+        .ok_or(LogLineError::NoTime)?;
+    let seconds = match zone.ok_or(LogLineError::NoZone)? {
+        AssumedTimeZone::Fixed(offset) => offset.from_local_datetime(&naive).single(),
         // In the hour that a change of the clocks repeats, the time is ambiguous and is not read.
-        Zone::Local => Local
+        AssumedTimeZone::Local => Local
             .from_local_datetime(&naive)
             .single()
             .map(|at| at.fixed_offset()),
     };
-    seconds.map(|at| at.timestamp()).ok_or(Fault::NoTime)
+    seconds.map(|at| at.timestamp()).ok_or(LogLineError::NoTime)
 }

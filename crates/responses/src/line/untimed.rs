@@ -4,13 +4,19 @@
 //! Both are read word by word from the left. A request target has no spaces, so a client cannot supply
 //! a status.
 
-use super::{Entry, Fault, Response, Zone, parse_status, path_of, shortened, time};
+use super::{
+    AssumedTimeZone, LogLineError, ParsedLogLine, Response, parse_http_status, request_path, time,
+    truncate_field_value,
+};
 
 /// The levels with which uvicorn begins its own messages.
 const UVICORN_LEVELS: [&str; 4] = ["DEBUG:", "INFO:", "WARNING:", "ERROR:"];
 
-pub(super) fn parse(line: &str, zone: Option<Zone>) -> Option<Result<Entry, Fault>> {
-    let line = without_colours(line);
+pub(super) fn parse_uvicorn_or_morgan_line(
+    line: &str,
+    zone: Option<AssumedTimeZone>,
+) -> Option<Result<ParsedLogLine, LogLineError>> {
+    let line = strip_colour_codes(line);
     let words: Vec<&str> = line.split_whitespace().collect();
     // A quote or an equals sign before the request shows that it is a part of another format's value.
     let plain = words.iter().take_while(|word| !word.contains(['"', '=']));
@@ -20,30 +26,30 @@ pub(super) fn parse(line: &str, zone: Option<Zone>) -> Option<Result<Entry, Faul
             // 10.0.0.7:51234 - "POST /pay HTTP/1.1" 409 Conflict
             ["-", method, target, version, status, ..] if version.starts_with("HTTP/") => {
                 let method = method.strip_prefix('"')?;
-                (method, target, status, Fault::NoTimeFromUvicorn)
+                (method, target, status, LogLineError::NoTimeFromUvicorn)
             }
             // POST /pay 409 38 - 3.2 ms, or POST /pay 409 3.2 ms - 38
             [method, target, status, _, "-", _, "ms"]
             | [method, target, status, _, "ms", "-", _] => {
-                (method, target, status, Fault::NoTimeFromMorgan)
+                (method, target, status, LogLineError::NoTimeFromMorgan)
             }
             _ => return None,
         };
         let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
-        let status = parse_status(status).filter(|_| is_method)?;
+        let status = parse_http_status(status).filter(|_| is_method)?;
         let response = |at| {
-            Entry::Response(Response {
+            ParsedLogLine::Response(Response {
                 at,
                 status,
-                method: Some(shortened(method)),
-                path: Some(path_of(target)),
+                method: Some(truncate_field_value(method)),
+                path: Some(request_path(target)),
                 key: None,
                 scope: None,
                 is_replay: false,
             })
         };
-        Some(match time::find(&prefix.join(" "), zone) {
-            Err(Fault::NoTime) => Err(no_time),
+        Some(match time::find_time_in_prefix(&prefix.join(" "), zone) {
+            Err(LogLineError::NoTime) => Err(no_time),
             at => at.map(response),
         })
     })
@@ -56,7 +62,7 @@ pub(super) fn is_uvicorn_message(line: &str) -> bool {
 }
 
 /// Removes the terminal's colour codes, which morgan also writes into a pipe.
-fn without_colours(line: &str) -> String {
+fn strip_colour_codes(line: &str) -> String {
     let mut parts = line.split("\u{1b}[");
     let first = parts.next().unwrap_or_default();
     let rest = parts.map(|part| {

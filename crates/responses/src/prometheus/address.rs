@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use reqwest::Url;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PlainHttp {
+pub enum PlainHttpPolicy {
     LoopbackOnly,
     Allowed,
 }
@@ -31,7 +31,7 @@ pub enum AddressError {
 pub struct Address(Url);
 
 impl Address {
-    pub fn parse(text: &str, plain_http: PlainHttp) -> Result<Self, AddressError> {
+    pub fn parse(text: &str, plain_http: PlainHttpPolicy) -> Result<Self, AddressError> {
         let url = Url::parse(text).map_err(|_| AddressError::Malformed)?;
         if !["http", "https"].contains(&url.scheme()) {
             return Err(AddressError::Malformed);
@@ -43,7 +43,10 @@ impl Address {
             return Err(AddressError::HasQuery);
         }
         let address = Self(url);
-        if address.is_plain_http() && !address.is_loopback() && plain_http != PlainHttp::Allowed {
+        if address.is_plain_http()
+            && !address.is_loopback()
+            && plain_http != PlainHttpPolicy::Allowed
+        {
             return Err(AddressError::NotEncrypted);
         }
         Ok(address)
@@ -59,7 +62,7 @@ impl Address {
         host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback())
     }
 
-    pub(super) fn query_range(&self) -> Url {
+    pub(super) fn range_query_url(&self) -> Url {
         let mut url = self.0.clone();
         let base = self.0.path().trim_end_matches('/');
         url.set_path(&format!("{base}/api/v1/query_range"));

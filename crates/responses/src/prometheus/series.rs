@@ -5,22 +5,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use monitor::snapshot::Offender;
+use monitor::snapshot::RejectedClient;
 use payments::ids::Scope;
-use payments::rates::{Minute, Origin, Rates};
+use payments::rates::{HttpResponseDataSource, ResponseCounts, ResponseCountsPerMinute};
 use payments::time::{Instant, Seconds};
 use serde::Deserialize;
 
-use super::{Query, QueryError, Values};
-use crate::line::{parse_status, shortened};
-use crate::{ABSENT, Counts, OFFENDERS_WINDOW};
+use super::{MetricValueKind, Query, QueryError};
+use crate::line::{parse_http_status, truncate_field_value};
+use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, REJECTED_CLIENTS_WINDOW};
 
 /// The seconds between two samples of the range query.
-pub(super) const STEP: i64 = 60;
+pub(super) const QUERY_STEP_SECONDS: i64 = 60;
 
 /// A minute's counts are timestamped this long before the minute ends. The five-minute window then
 /// holds exactly five minutes of counts, even if the database's clock differs slightly from ours.
-const FILED_BEFORE_END: Seconds = Seconds(15);
+const MINUTE_COUNT_TIMESTAMP_OFFSET: Seconds = Seconds(15);
 
 const STATUS_LABELS: [&str; 7] = [
     "code",
@@ -33,7 +33,7 @@ const STATUS_LABELS: [&str; 7] = [
 ];
 const METHOD_LABELS: [&str; 3] = ["method", "http_request_method", "http_method"];
 const ROUTE_LABELS: [&str; 6] = ["route", "http_route", "handler", "path", "uri", "endpoint"];
-const SCOPE_LABELS: [&str; 4] = ["scope", "tenant", "tenant_id", "client_id"];
+const TENANT_SCOPE_LABELS: [&str; 4] = ["scope", "tenant", "tenant_id", "client_id"];
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Series {
@@ -42,18 +42,18 @@ pub(super) struct Series {
     values: Vec<(f64, String)>,
 }
 
-/// Values by the end of their minute, in seconds since 1970.
+/// The values of a Prometheus series, keyed by the end of their minute in seconds since 1970.
 type Samples = BTreeMap<i64, f64>;
 
 impl Series {
-    fn label(&self, names: &[&str]) -> Option<&str> {
+    fn first_label_value(&self, names: &[&str]) -> Option<&str> {
         names
             .iter()
             .find_map(|name| self.metric.get(*name).map(String::as_str))
     }
 
-    fn status(&self, query: &Query) -> Result<u16, QueryError> {
-        let of_label = |name: &str| parse_status(self.metric.get(name)?);
+    fn http_status(&self, query: &Query) -> Result<u16, QueryError> {
+        let of_label = |name: &str| parse_http_status(self.metric.get(name)?);
         // Envoy and Istio count a request that got no response under the status 0.
         let has_no_response = |name: &str| self.metric.get(name).is_some_and(|code| code == "0");
         let read = |name: &str| of_label(name).or(has_no_response(name).then_some(0));
@@ -68,30 +68,35 @@ impl Series {
     }
 
     /// The process that the series was scraped from.
-    fn target(&self) -> [Option<&str>; 3] {
-        ["job", "instance", "pod"].map(|name| self.label(&[name]))
+    fn scrape_target(&self) -> [Option<&str>; 3] {
+        ["job", "instance", "pod"].map(|name| self.first_label_value(&[name]))
     }
 
-    fn samples(&self, values: Values) -> Result<Samples, QueryError> {
+    fn parse_samples(&self, values: MetricValueKind) -> Result<Samples, QueryError> {
         let read = |(at, text): &(f64, String)| {
             let value = text.parse::<f64>().ok()?;
-            let is_whole = values != Values::Counter || value.fract() == 0.0;
+            let is_whole = values != MetricValueKind::Counter || value.fract() == 0.0;
             let is_count = value.is_finite() && value >= 0.0 && is_whole;
-            is_count.then_some((rounded(*at)?, value))
+            is_count.then_some((round_if_in_range(*at)?, value))
         };
         let samples: Option<Samples> = self.values.iter().map(read).collect();
         samples.ok_or(QueryError::NotCounts)
     }
 
-    fn offender(&self, counts: Minute, last_at: Instant) -> Offender {
-        let route = self.label(&ROUTE_LABELS).unwrap_or(ABSENT);
-        let route = match self.label(&METHOD_LABELS) {
+    fn build_rejected_client(&self, counts: ResponseCounts, last_at: Instant) -> RejectedClient {
+        let route = self
+            .first_label_value(&ROUTE_LABELS)
+            .unwrap_or(MISSING_VALUE_PLACEHOLDER);
+        let route = match self.first_label_value(&METHOD_LABELS) {
             Some(method) => format!("{} {route}", method.to_uppercase()),
             None => route.to_owned(),
         };
-        Offender {
-            scope: Scope::new(shortened(self.label(&SCOPE_LABELS).unwrap_or(ABSENT))),
-            route: shortened(&route),
+        RejectedClient {
+            scope: Scope::new(truncate_field_value(
+                self.first_label_value(&TENANT_SCOPE_LABELS)
+                    .unwrap_or(MISSING_VALUE_PLACEHOLDER),
+            )),
+            route: truncate_field_value(&route),
             key: None,
             conflicts: counts.conflict,
             mismatches: counts.mismatch,
@@ -100,53 +105,58 @@ impl Series {
     }
 }
 
-pub(super) fn count(
+pub(super) fn count_responses_in_series(
     all: &[Series],
     query: &Query,
     name: &str,
     now: Instant,
-) -> Result<Counts, QueryError> {
+) -> Result<HttpResponseCounts, QueryError> {
     let samples: Vec<Samples> = all
         .iter()
-        .map(|series| series.samples(query.values))
+        .map(|series| series.parse_samples(query.values))
         .collect::<Result<_, _>>()?;
     let mut scraped: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
     for (series, samples) in all.iter().zip(&samples) {
-        let times = scraped.entry(series.target()).or_default();
+        let times = scraped.entry(series.scrape_target()).or_default();
         times.extend(samples.keys());
     }
-    let known_since = find_known_since(&samples, query.values, now)?;
+    let known_since = start_of_continuous_samples(&samples, query.values, now)?;
     let mut minutes = Vec::new();
-    let mut offenders: BTreeMap<(Scope, String), Offender> = BTreeMap::new();
+    let mut offenders: BTreeMap<(Scope, String), RejectedClient> = BTreeMap::new();
     for (series, samples) in all.iter().zip(&samples) {
-        let status = query.key_in_use.counted_as(series.status(query)?);
+        let status = query
+            .key_in_use
+            .normalized_status(series.http_status(query)?);
         let per_minute = match query.values {
-            Values::Counter => increases(samples, scraped.get(&series.target())),
-            Values::PerSecond => scaled(samples, 60.0),
-            Values::PerMinute => scaled(samples, 1.0),
+            MetricValueKind::Counter => {
+                counter_increases_per_minute(samples, scraped.get(&series.scrape_target()))
+            }
+            MetricValueKind::PerSecond => scale_samples(samples, 60.0),
+            MetricValueKind::PerMinute => scale_samples(samples, 1.0),
         };
-        for (end, count) in whole_numbers(&per_minute) {
-            let counts = Minute::with_status(status, count);
-            minutes.push((FILED_BEFORE_END.before(end), counts));
-            if counts.conflict.max(counts.mismatch) > 0 && end > OFFENDERS_WINDOW.before(now) {
-                add_offender(&mut offenders, series.offender(counts, end));
+        for (end, count) in round_to_whole_counts(&per_minute) {
+            let counts = ResponseCounts::with_status(status, count);
+            minutes.push((MINUTE_COUNT_TIMESTAMP_OFFSET.before(end), counts));
+            if counts.conflict.max(counts.mismatch) > 0 && end > REJECTED_CLIENTS_WINDOW.before(now)
+            {
+                add_rejected_client(&mut offenders, series.build_rejected_client(counts, end));
             }
         }
     }
-    let mut rates = Rates::from_seconds(minutes, now);
+    let mut rates = ResponseCountsPerMinute::from_per_second_counts(minutes, now);
     rates.known_since = Some(known_since);
-    rates.origin = Some(Origin {
+    rates.origin = Some(HttpResponseDataSource {
         name: name.to_owned(),
         lines: None,
     });
-    Ok(Counts {
+    Ok(HttpResponseCounts {
         rates,
-        offenders: crate::most_frequent(offenders.into_values()),
+        offenders: crate::most_often_rejected_clients(offenders.into_values()),
         commonest_fault: None,
     })
 }
 
-fn add_offender(all: &mut BTreeMap<(Scope, String), Offender>, more: Offender) {
+fn add_rejected_client(all: &mut BTreeMap<(Scope, String), RejectedClient>, more: RejectedClient) {
     all.entry((more.scope.clone(), more.route.clone()))
         .and_modify(|known| {
             known.conflicts = known.conflicts.saturating_add(more.conflicts);
@@ -157,31 +167,35 @@ fn add_offender(all: &mut BTreeMap<(Scope, String), Offender>, more: Offender) {
 }
 
 /// Returns the start of the unbroken run of samples that reaches the present.
-fn find_known_since(all: &[Samples], values: Values, now: Instant) -> Result<Instant, QueryError> {
+fn start_of_continuous_samples(
+    all: &[Samples],
+    values: MetricValueKind,
+    now: Instant,
+) -> Result<Instant, QueryError> {
     let times: BTreeSet<i64> = all.iter().flat_map(Samples::keys).copied().collect();
     let newest = *times.last().ok_or(QueryError::NoSeries)?;
     // A query frontend may move the samples back to whole minutes.
-    if newest <= now.timestamp() - STEP {
+    if newest <= now.timestamp() - QUERY_STEP_SECONDS {
         return Err(QueryError::NotCurrent);
     }
     let mut first = newest;
-    while times.contains(&(first - STEP)) {
-        first -= STEP;
+    while times.contains(&(first - QUERY_STEP_SECONDS)) {
+        first -= QUERY_STEP_SECONDS;
     }
     let since = match values {
-        Values::Counter if first == newest => return Err(QueryError::TooYoung),
-        Values::Counter => first,
-        Values::PerSecond | Values::PerMinute => first - STEP,
+        MetricValueKind::Counter if first == newest => return Err(QueryError::TooYoung),
+        MetricValueKind::Counter => first,
+        MetricValueKind::PerSecond | MetricValueKind::PerMinute => first - QUERY_STEP_SECONDS,
     };
     Instant::from_timestamp(since, 0).ok_or(QueryError::NotCounts)
 }
 
 /// The growth of a counter in each minute. `scraped` holds the times when its process was seen.
-fn increases(samples: &Samples, scraped: Option<&BTreeSet<i64>>) -> Samples {
+fn counter_increases_per_minute(samples: &Samples, scraped: Option<&BTreeSet<i64>>) -> Samples {
     let mut previous: Option<f64> = None;
     let mut increases = Samples::new();
     for (&at, &value) in samples {
-        let was_scraped = scraped.is_some_and(|times| times.contains(&(at - STEP)));
+        let was_scraped = scraped.is_some_and(|times| times.contains(&(at - QUERY_STEP_SECONDS)));
         let increase = match previous {
             // Skip a process's first sample, and the first after a gap, because it is not known
             // when the counter grew.
@@ -196,21 +210,22 @@ fn increases(samples: &Samples, scraped: Option<&BTreeSet<i64>>) -> Samples {
     increases
 }
 
-fn scaled(samples: &Samples, factor: f64) -> Samples {
+fn scale_samples(samples: &Samples, factor: f64) -> Samples {
     samples
         .iter()
         .map(|(at, value)| (*at, value * factor))
         .collect()
 }
 
-/// Rounds the running sum from the newest minute back, so that small rates do not vanish.
-fn whole_numbers(per_minute: &Samples) -> Vec<(Instant, u64)> {
+/// Converts per-minute values to whole counts. It rounds the running sum from the newest minute back, so that small
+/// rates do not vanish.
+fn round_to_whole_counts(per_minute: &Samples) -> Vec<(Instant, u64)> {
     let mut sum = 0.0;
     let mut assigned: u64 = 0;
     let mut counts = Vec::new();
     for (end, value) in per_minute.iter().rev() {
         sum += value;
-        let total = rounded(sum).unwrap_or(u64::MAX);
+        let total = round_if_in_range(sum).unwrap_or(u64::MAX);
         let end = Instant::from_timestamp(*end, 0);
         counts.extend(end.map(|end| (end, total.saturating_sub(assigned))));
         assigned = total;
@@ -219,7 +234,7 @@ fn whole_numbers(per_minute: &Samples) -> Vec<(Instant, u64)> {
 }
 
 /// The nearest integer, or `None` for a value that is negative or absurdly large.
-fn rounded<T: std::str::FromStr>(value: f64) -> Option<T> {
+fn round_if_in_range<T: std::str::FromStr>(value: f64) -> Option<T> {
     let is_plausible = (0.0..1e15).contains(&value);
     format!("{value:.0}").parse().ok().filter(|_| is_plausible)
 }

@@ -1,28 +1,28 @@
 //! From lines to counts, and the logs whose counts are not known.
 
-use payments::rates::{LineCounts, Rates};
+use payments::rates::{LogLineCounts, ResponseCountsPerMinute};
 use payments::time::Seconds;
-use responses::Counts;
-use responses::filter::Filter;
-use responses::line::Fault;
-use responses::split::Splitter;
-use responses::tally::{LogOptions, NoCounts, Tally};
+use responses::HttpResponseCounts;
+use responses::filter::LoggedRequestFilter;
+use responses::line::LogLineError;
+use responses::split::LineSplitter;
+use responses::tally::{LogOptions, LogResponseCounter, UnusableLogError};
 
 use crate::support::{line, now, recent};
 
-fn count_with(options: LogOptions, log: &str) -> Result<Counts, NoCounts> {
-    let mut tally = Tally::new(options);
-    Splitter::default().push(log.as_bytes(), |line| {
-        tally.add(line, now());
+fn count_with(options: LogOptions, log: &str) -> Result<HttpResponseCounts, UnusableLogError> {
+    let mut tally = LogResponseCounter::new(options);
+    LineSplitter::default().push(log.as_bytes(), |line| {
+        tally.count_line(line, now());
     });
-    tally.counts("the log", now())
+    tally.response_counts("the log", now())
 }
 
-fn count(log: &str) -> Result<Counts, NoCounts> {
+fn count(log: &str) -> Result<HttpResponseCounts, UnusableLogError> {
     count_with(LogOptions::default(), log)
 }
 
-fn lines_of(counts: &Counts) -> LineCounts {
+fn lines_of(counts: &HttpResponseCounts) -> LogLineCounts {
     counts.rates.origin.as_ref().unwrap().lines.unwrap()
 }
 
@@ -31,22 +31,36 @@ fn the_window_is_five_minutes_to_the_second() {
     let ages = [4_000, 1_000, 301, 300, 299, 0];
     let counts = count(&ages.map(|ago| line(ago, 409)).concat()).unwrap();
     assert_eq!(recent(&counts), (3, 3, 0));
-    assert_eq!(counts.rates.before(Rates::WINDOW, now()).conflict, 2);
-    assert_eq!(counts.rates.recent(now()).unwrap().window, Seconds(300));
+    assert_eq!(
+        counts
+            .rates
+            .sum_before_window(ResponseCountsPerMinute::RECENT_WINDOW, now())
+            .conflict,
+        2
+    );
+    assert_eq!(
+        counts.rates.recent_counts(now()).unwrap().window,
+        Seconds(300)
+    );
 }
 
 #[test]
 fn minutes_before_the_first_line_are_not_known() {
     let counts = count(&line(100, 422)).unwrap();
-    let chart = counts.rates.series(4, now(), |minute| minute.mismatch);
+    let chart = counts
+        .rates
+        .per_minute_series(4, now(), |minute| minute.mismatch);
     assert_eq!(chart, [None, Some(1), Some(0), Some(0)]);
-    assert_eq!(counts.rates.recent(now()).unwrap().window, Seconds(100));
+    assert_eq!(
+        counts.rates.recent_counts(now()).unwrap().window,
+        Seconds(100)
+    );
 }
 
 #[test]
 fn every_line_is_classified_and_only_payment_routes_count() {
     let options = LogOptions {
-        filter: Filter {
+        filter: LoggedRequestFilter {
             methods: vec!["post".to_owned()],
             paths: vec!["/payments".to_owned(), "/orders/*/pay".to_owned()],
         },
@@ -65,14 +79,14 @@ goroutine 1
 ";
     let counts = count_with(options, log).unwrap();
     assert_eq!(recent(&counts), (3, 1, 1));
-    let expected = LineCounts {
+    let expected = LogLineCounts {
         counted: 3,
         filtered: 2,
         other: 1,
         unparsed: 3,
     };
     assert_eq!(lines_of(&counts), expected);
-    assert_eq!(counts.commonest_fault, Some(Fault::UnknownFormat));
+    assert_eq!(counts.commonest_fault, Some(LogLineError::UnknownFormat));
 }
 
 #[test]
@@ -89,20 +103,20 @@ fn a_flood_of_keys_is_counted_in_full_and_listed_in_part() {
 
 #[test]
 fn a_zero_that_could_be_false_is_not_known() {
-    assert_eq!(count(""), Err(NoCounts::Empty));
-    let nothing_parsed = NoCounts::NothingParsed {
+    assert_eq!(count(""), Err(UnusableLogError::Empty));
+    let nothing_parsed = UnusableLogError::NothingParsed {
         lines: 1,
-        fault: Fault::NoStatus,
+        fault: LogLineError::NoStatus,
     };
     assert_eq!(count("time=1772442011 code=409\n"), Err(nothing_parsed));
     assert_eq!(
         count(&line(7_200, 201)),
-        Err(NoCounts::Stale(Seconds(7_200)))
+        Err(UnusableLogError::Stale(Seconds(7_200)))
     );
     let format_changed = line(600, 201) + &"POST /payments -> 409\n".repeat(25);
-    let stopped = NoCounts::StoppedParsing {
+    let stopped = UnusableLogError::StoppedParsing {
         lines: 25,
-        fault: Fault::UnknownFormat,
+        fault: LogLineError::UnknownFormat,
     };
     assert_eq!(count(&format_changed), Err(stopped));
     assert_eq!(recent(&count(&line(600, 201)).unwrap()), (0, 0, 0));
@@ -114,7 +128,7 @@ fn only_the_named_statuses_mean_that_a_key_is_in_use() {
     assert_eq!(recent(&count(&log).unwrap()), (4, 1, 0));
     for (statuses, conflicts) in [(vec![423], 2), (vec![409, 423], 3)] {
         let options = LogOptions {
-            key_in_use: responses::KeyInUse::new(statuses).unwrap(),
+            key_in_use: responses::KeyInUseStatuses::new(statuses).unwrap(),
             ..LogOptions::default()
         };
         assert_eq!(
@@ -122,5 +136,5 @@ fn only_the_named_statuses_mean_that_a_key_is_in_use() {
             (4, conflicts, 0)
         );
     }
-    assert_eq!(responses::KeyInUse::new(vec![200]), None);
+    assert_eq!(responses::KeyInUseStatuses::new(vec![200]), None);
 }

@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::path::PathBuf;
 
 use payments::time::{Instant, Seconds};
-use responses::Counts;
-use responses::follow::{FollowError, Follower, Progress};
+use responses::HttpResponseCounts;
+use responses::follow::{LogFollowError, LogFollower, LogReadProgress};
 use responses::tally::LogOptions;
 use tempfile::TempDir;
 
@@ -14,13 +14,13 @@ use crate::support::{line, now, recent};
 
 struct Log {
     folder: TempDir,
-    follower: Follower,
+    follower: LogFollower,
 }
 
 impl Log {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let follower = Follower::new(&folder.path().join("access.log"), LogOptions::default());
+        let follower = LogFollower::new(&folder.path().join("access.log"), LogOptions::default());
         Self { folder, follower }
     }
 
@@ -45,9 +45,9 @@ impl Log {
         self.append_at(name, text, 0);
     }
 
-    fn read_at(&mut self, at: Instant) -> Result<Counts, FollowError> {
-        while self.follower.read(at)? == Progress::Behind {}
-        self.follower.counts("the log", at)
+    fn read_at(&mut self, at: Instant) -> Result<HttpResponseCounts, LogFollowError> {
+        while self.follower.read_next_chunk(at)? == LogReadProgress::Behind {}
+        self.follower.response_counts("the log", at)
     }
 
     /// The counts of the last five minutes, in a log all of whose lines must parse.
@@ -138,7 +138,7 @@ fn lines_in_a_compressed_file_make_the_window_not_known_until_they_leave_it() {
     log.append_at("access.log-20260302.gz", "compressed", 60);
     log.append("access.log", &line(9, 201));
     let error = log.read_at(now()).unwrap_err();
-    assert!(matches!(error, FollowError::RotatedAway(_)), "{error}");
+    assert!(matches!(error, LogFollowError::RotatedAway(_)), "{error}");
     assert!(log.read_at(Seconds(250).after(now())).is_ok());
 }
 
@@ -149,7 +149,9 @@ fn of_a_log_of_two_days_little_more_than_an_hour_is_read() {
     log.append("access.log", &text);
     assert_eq!(log.recent(), (301, 301, 0));
     let counts = log.read_at(now()).unwrap();
-    let chart = counts.rates.series(60, now(), |minute| minute.conflict);
+    let chart = counts
+        .rates
+        .per_minute_series(60, now(), |minute| minute.conflict);
     assert_eq!(chart[..59], [Some(60); 59]);
     let size = u64::try_from(text.len()).unwrap();
     assert!(log.follower.bytes_read() < size / 30);
@@ -158,13 +160,16 @@ fn of_a_log_of_two_days_little_more_than_an_hour_is_read() {
 #[test]
 fn a_missing_file_is_not_known_until_it_appears() {
     let mut log = Log::new();
-    assert!(matches!(log.read_at(now()), Err(FollowError::Missing)));
+    assert!(matches!(log.read_at(now()), Err(LogFollowError::Missing)));
     log.append("access.log", &line(9, 409));
     assert_eq!(log.recent(), (1, 1, 0));
     fs::remove_file(log.path("access.log")).unwrap();
     assert_eq!(log.recent(), (1, 1, 0), "a rotation may be under way");
     let later = Seconds(10).after(now());
-    assert!(matches!(log.read_at(later), Err(FollowError::Missing)));
+    assert!(matches!(log.read_at(later), Err(LogFollowError::Missing)));
     fs::create_dir(log.path("access.log")).unwrap();
-    assert!(matches!(log.read_at(later), Err(FollowError::NotRegular)));
+    assert!(matches!(
+        log.read_at(later),
+        Err(LogFollowError::NotRegular)
+    ));
 }

@@ -3,27 +3,29 @@
 use payments::time::Seconds;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
-use responses::line::{Entry, Fault, Field, Format, Parser, Response};
-use responses::split::{LONGEST_LINE, RawLine, Splitter};
+use responses::line::{
+    AccessLogField, AccessLogFormat, AccessLogParser, LogLineError, ParsedLogLine, Response,
+};
+use responses::split::{LineSplitter, MAX_LINE_BYTES, RawLine};
 use serde_json::json;
 
 use crate::support::now;
 
-fn parse_with(parser: &Parser, text: &str) -> Result<Entry, Fault> {
+fn parse_with(parser: &AccessLogParser, text: &str) -> Result<ParsedLogLine, LogLineError> {
     parser.parse(RawLine::Whole(text.as_bytes()), now())
 }
 
 #[track_caller]
-fn response_with(parser: &Parser, text: &str) -> Response {
+fn response_with(parser: &AccessLogParser, text: &str) -> Response {
     match parse_with(parser, text) {
-        Ok(Entry::Response(response)) => response,
+        Ok(ParsedLogLine::Response(response)) => response,
         other => panic!("{other:?} for {text}"),
     }
 }
 
 #[track_caller]
 fn response(text: &str) -> Response {
-    response_with(&Parser::default(), text)
+    response_with(&AccessLogParser::default(), text)
 }
 
 /// Every line says that POST /pay got 409 at 09:00:11 UTC, which is 1772442011.
@@ -83,27 +85,30 @@ fn key_scope_and_replay_are_found_in_headers() {
 
 #[test]
 fn a_configured_name_replaces_the_common_ones() {
-    let parser = Parser {
-        fields: [(Field::Status, "out.code".to_owned())].into(),
-        ..Parser::default()
+    let parser = AccessLogParser {
+        fields: [(AccessLogField::Status, "out.code".to_owned())].into(),
+        ..AccessLogParser::default()
     };
     let both = r#"{"time":1772442011,"status":200,"out":{"code":422}}"#;
     assert_eq!(response_with(&parser, both).status, 422);
     let common_only = r#"{"time":1772442011,"status":200}"#;
-    assert_eq!(parse_with(&parser, common_only), Ok(Entry::Message));
+    assert_eq!(parse_with(&parser, common_only), Ok(ParsedLogLine::Message));
 }
 
 #[test]
 fn a_time_without_a_zone_is_read_only_with_a_configured_zone() {
-    let parser = Parser {
+    let parser = AccessLogParser {
         zone: Some("+02:00".parse().unwrap()),
-        ..Parser::default()
+        ..AccessLogParser::default()
     };
     for text in [
         r#"time="2026-03-02 11:00:11,250" status=409"#,
         "2026/03/02 11:00:11 method=POST status=409",
     ] {
-        assert_eq!(parse_with(&Parser::default(), text), Err(Fault::NoZone));
+        assert_eq!(
+            parse_with(&AccessLogParser::default(), text),
+            Err(LogLineError::NoZone)
+        );
         assert_eq!(response_with(&parser, text).at.timestamp(), 1_772_442_011);
     }
 }
@@ -111,44 +116,63 @@ fn a_time_without_a_zone_is_read_only_with_a_configured_zone() {
 #[test]
 fn a_line_that_is_no_response_says_why() {
     for (text, expected) in [
-        ("Listening on port 8080", Err(Fault::UnknownFormat)),
+        ("Listening on port 8080", Err(LogLineError::UnknownFormat)),
         (
             r#"{"time":1772442011,"status":4"#,
-            Err(Fault::UnknownFormat),
+            Err(LogLineError::UnknownFormat),
         ),
-        (r#"{"status":409,"time":34}"#, Err(Fault::NoTime)),
+        (r#"{"status":409,"time":34}"#, Err(LogLineError::NoTime)),
         (
             r#"INFO:     10.0.0.7:51234 - "POST /pay HTTP/1.1" 409 Conflict"#,
-            Err(Fault::NoTimeFromUvicorn),
+            Err(LogLineError::NoTimeFromUvicorn),
         ),
-        ("POST /pay 409 38 - 3.2 ms", Err(Fault::NoTimeFromMorgan)),
+        (
+            "POST /pay 409 38 - 3.2 ms",
+            Err(LogLineError::NoTimeFromMorgan),
+        ),
         (
             "method=POST controller=PaymentsController action=create status=409",
-            Err(Fault::NoTimeFromLograge),
+            Err(LogLineError::NoTimeFromLograge),
         ),
-        ("INFO:     Started server process [7]", Ok(Entry::Message)),
+        (
+            "INFO:     Started server process [7]",
+            Ok(ParsedLogLine::Message),
+        ),
         (
             "time=1772442011 level=info note=saw POST /pay 409 38 - 3.2 ms",
-            Ok(Entry::Message),
+            Ok(ParsedLogLine::Message),
         ),
-        ("time=2026-03-02T10:00:00Z status=409", Err(Fault::Future)),
-        ("time=1772442011 status=succeeded", Ok(Entry::Message)),
-        ("time=1772442011 status=4090", Ok(Entry::Message)),
-        (r#"{"req":{"method":"POST"}}"#, Ok(Entry::Request)),
+        (
+            "time=2026-03-02T10:00:00Z status=409",
+            Err(LogLineError::Future),
+        ),
+        (
+            "time=1772442011 status=succeeded",
+            Ok(ParsedLogLine::Message),
+        ),
+        ("time=1772442011 status=4090", Ok(ParsedLogLine::Message)),
+        (r#"{"req":{"method":"POST"}}"#, Ok(ParsedLogLine::Request)),
     ] {
-        assert_eq!(parse_with(&Parser::default(), text), expected, "{text}");
+        assert_eq!(
+            parse_with(&AccessLogParser::default(), text),
+            expected,
+            "{text}"
+        );
     }
-    let only_json = Parser {
-        format: Format::Json,
-        ..Parser::default()
+    let only_json = AccessLogParser {
+        format: AccessLogFormat::Json,
+        ..AccessLogParser::default()
     };
     let logfmt = "time=1772442011 status=409";
-    assert_eq!(parse_with(&only_json, logfmt), Err(Fault::OtherFormat));
+    assert_eq!(
+        parse_with(&only_json, logfmt),
+        Err(LogLineError::OtherFormat)
+    );
 }
 
 fn split(chunks: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<Option<Vec<u8>>> {
     let mut lines = Vec::new();
-    let mut splitter = Splitter::default();
+    let mut splitter = LineSplitter::default();
     for chunk in chunks {
         splitter.push(chunk.as_ref(), |line| {
             lines.push(match line {
@@ -162,7 +186,7 @@ fn split(chunks: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<Option<Vec<u8>>>
 
 #[test]
 fn an_overlong_line_is_reported_once_and_the_next_one_is_read() {
-    let text = format!("{}\n\0\0next\r\nhalf", "x".repeat(3 * LONGEST_LINE));
+    let text = format!("{}\n\0\0next\r\nhalf", "x".repeat(3 * MAX_LINE_BYTES));
     let lines = split(text.as_bytes().chunks(1000));
     assert_eq!(lines, [None, Some(b"next".to_vec())]);
 }
@@ -227,7 +251,7 @@ proptest! {
         let start = at.index(bytes.len());
         let end = (start + removed).min(bytes.len());
         bytes.splice(start..end, inserted);
-        if let Ok(Entry::Response(found)) = Parser::default().parse(RawLine::Whole(&bytes), now()) {
+        if let Ok(ParsedLogLine::Response(found)) = AccessLogParser::default().parse(RawLine::Whole(&bytes), now()) {
             prop_assert!((100..600).contains(&found.status));
             prop_assert!(found.at <= Seconds(120).after(now()));
         }

@@ -5,13 +5,19 @@ use std::time::Duration;
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
-use responses::Counts;
-use responses::prometheus::{Address, PlainHttp, Prometheus, Query, QueryError, Values};
+use responses::HttpResponseCounts;
+use responses::prometheus::{
+    Address, MetricValueKind, PlainHttpPolicy, PrometheusClient, Query, QueryError,
+};
 use serde_json::{Value, json};
 
 use crate::support::{now, recent};
 
-async fn ask(values: Values, status: u16, body: String) -> Result<Counts, QueryError> {
+async fn ask(
+    values: MetricValueKind,
+    status: u16,
+    body: String,
+) -> Result<HttpResponseCounts, QueryError> {
     let status = StatusCode::from_u16(status).unwrap();
     let respond = async move || (status, [("location", "/elsewhere")], body);
     let router = Router::new().route("/prom/api/v1/query_range", get(respond));
@@ -19,14 +25,15 @@ async fn ask(values: Values, status: u16, body: String) -> Result<Counts, QueryE
     let url = format!("http://{}/prom/", listener.local_addr().unwrap());
     tokio::spawn(async move { axum::serve(listener, router).await });
     let query = Query {
-        address: Address::parse(&url, PlainHttp::LoopbackOnly).unwrap(),
+        address: Address::parse(&url, PlainHttpPolicy::LoopbackOnly).unwrap(),
         expression: "http_requests_total".to_owned(),
         values,
         status_label: None,
-        key_in_use: responses::KeyInUse::new(vec![409, 423]).unwrap(),
+        key_in_use: responses::KeyInUseStatuses::new(vec![409, 423]).unwrap(),
     };
-    let server = Prometheus::new(query, Some("t0ken".into()), Duration::from_mins(1)).unwrap();
-    server.counts("Prometheus", now()).await
+    let server =
+        PrometheusClient::new(query, Some("t0ken".into()), Duration::from_mins(1)).unwrap();
+    server.query_response_counts("Prometheus", now()).await
 }
 
 /// A series with one value a minute, of which the last is `ends_ago` minutes old.
@@ -39,7 +46,7 @@ fn series(instance: &str, code: &str, values: &[f64], ends_ago: i64) -> Value {
     json!({"metric": {"instance": instance, "code": code, "handler": "/pay"}, "values": samples})
 }
 
-async fn count(values: Values, all: &[Value]) -> Result<Counts, QueryError> {
+async fn count(values: MetricValueKind, all: &[Value]) -> Result<HttpResponseCounts, QueryError> {
     let body = json!({"status": "success", "data": {"resultType": "matrix", "result": all}});
     ask(values, 200, body.to_string()).await
 }
@@ -50,7 +57,7 @@ async fn counters_survive_restarts_and_new_series() {
     let first_conflicts = series("a", "409", &[30., 32.], 0);
     let newly_scraped = series("b", "422", &[9_000., 9_004.], 0);
     let all = [restarted, first_conflicts, newly_scraped];
-    let counts = count(Values::Counter, &all).await.unwrap();
+    let counts = count(MetricValueKind::Counter, &all).await.unwrap();
     assert_eq!(recent(&counts), (45 + 32 + 4, 32, 4));
     assert_eq!(counts.offenders[0].route, "/pay");
     assert_eq!(counts.offenders[0].conflicts, 32);
@@ -59,7 +66,7 @@ async fn counters_survive_restarts_and_new_series() {
 #[tokio::test]
 async fn a_small_rate_is_not_rounded_away() {
     let all = [series("a", "409", &[0.4 / 60.; 10], 0)];
-    let counts = count(Values::PerSecond, &all).await.unwrap();
+    let counts = count(MetricValueKind::PerSecond, &all).await.unwrap();
     assert_eq!(recent(&counts), (2, 2, 0));
 }
 
@@ -83,7 +90,7 @@ async fn series_that_give_no_counts_are_not_known() {
         ),
         (vec![series("a", "4xx", &[1., 2.], 0)], no_status),
     ] {
-        assert_eq!(count(Values::Counter, &all).await, Err(expected));
+        assert_eq!(count(MetricValueKind::Counter, &all).await, Err(expected));
     }
 }
 
@@ -103,13 +110,16 @@ async fn a_response_that_is_no_result_is_not_known_and_repeats_no_token() {
             partial,
         ),
     ] {
-        assert_eq!(ask(Values::Counter, status, body).await, Err(expected));
+        assert_eq!(
+            ask(MetricValueKind::Counter, status, body).await,
+            Err(expected)
+        );
     }
 }
 
 #[tokio::test]
 async fn another_status_for_a_key_in_use_counts_as_409() {
     let locked = series("a", "423", &[4., 4., 4., 4., 4., 4., 9.], 0);
-    let counts = count(Values::Counter, &[locked]).await.unwrap();
+    let counts = count(MetricValueKind::Counter, &[locked]).await.unwrap();
     assert_eq!(recent(&counts), (5, 5, 0));
 }

@@ -1,8 +1,8 @@
 //! A fixed time, and log lines around it.
 
-use payments::rates::Rates;
+use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
-use responses::Counts;
+use responses::HttpResponseCounts;
 
 /// The time is in the middle of a minute, so that the five-minute window cuts one in two.
 pub fn now() -> Instant {
@@ -16,7 +16,9 @@ pub fn line(ago: u64, status: u16) -> String {
 }
 
 /// All responses of the last five minutes, then those with 409 and with 422.
-pub fn recent(counts: &Counts) -> (u64, u64, u64) {
-    let sum = counts.rates.over(Rates::WINDOW, now());
+pub fn recent(counts: &HttpResponseCounts) -> (u64, u64, u64) {
+    let sum = counts
+        .rates
+        .sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, now());
     (sum.requests, sum.conflict, sum.mismatch)
 }

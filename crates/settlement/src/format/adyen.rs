@@ -2,12 +2,15 @@
 //! customer's currency and net in the merchant's. A column names the time zone. A batch adds up to
 //! zero with its payout.
 
-use super::row::Types;
-use super::{AmountColumn, Footer, Format, Row};
-use crate::line::{Item, Line, LineKind, Part, Share, Side};
+use super::row::TransactionTypeTable;
+use super::{AmountColumn, FooterRequirement, Row, SettlementReportFormat};
+use crate::line::{
+    Line, LineKind, LineRoleInPayoutBatch, ParsedReportRecord, PartialChargeKind,
+    PayoutContribution,
+};
 use payments::money::Money;
 
-pub(super) const FORMAT: Format = Format {
+pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     name: "adyen",
     columns: &[
         &["Psp Reference"],
@@ -40,26 +43,27 @@ pub(super) const FORMAT: Format = Format {
     ],
     times: &["Creation Date"],
     ids: &["Psp Reference", "Modification Reference"],
-    footer: Footer::None,
-    read,
+    footer: FooterRequirement::None,
+    read: parse_adyen_row,
     wanted: "Adyen's settlement details report: Customer Area, Reports, Settlement details",
 };
 
 /// The text that Adyen writes in place of the merchant's reference for an automatic capture.
-const AUTOMATIC: &str = "<auto>";
+const AUTO_CAPTURE_REFERENCE: &str = "<auto>";
 
-/// A captured sum may be less than what was authorised, and come in several lines.
-const TYPES: &Types = &[
+/// Adyen's types of line and what they mean. A captured sum may be less than what was authorised, and may come in
+/// several lines.
+const TRANSACTION_TYPES: &TransactionTypeTable = &[
     (
         "Settled SettledInInstallments SettledInstallment SettledBulk SettledExternally \
          SettledExternallyWithInfo SettledInstallmentExternallyWithInfo",
         LineKind::Charge,
-        Some(Part::Capture),
+        Some(PartialChargeKind::Capture),
     ),
     (
         "SettledReversed CaptureFailed",
         LineKind::Refund,
-        Some(Part::Undone),
+        Some(PartialChargeKind::Undone),
     ),
     (
         "Refunded RefundedBulk RefundedInInstallments RefundedInstallment RefundedExternally \
@@ -89,12 +93,12 @@ const TYPES: &Types = &[
     ),
 ];
 
-fn read(row: &Row<'_>) -> Result<Item, String> {
-    let (word, kind, part) = row.kind(row.get("Type"), TYPES)?;
-    let net = amount(row, "Net Currency", "Net Debit (NC)", "Net Credit (NC)")?;
+fn parse_adyen_row(row: &Row<'_>) -> Result<ParsedReportRecord, String> {
+    let (word, kind, part) = row.classify_line_type(row.get("Type"), TRANSACTION_TYPES)?;
+    let net = credit_minus_debit(row, "Net Currency", "Net Debit (NC)", "Net Credit (NC)")?;
     // Payouts, fees and corrections have their amounts in the net columns only.
     let money = match (
-        amount(
+        credit_minus_debit(
             row,
             "Gross Currency",
             "Gross Debit (GC)",
@@ -104,7 +108,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     ) {
         (Some(_), LineKind::Charge)
             if row
-                .any(&["Gross Credit (GC)", "Gross Debit (GC)"])
+                .first_non_empty_field(&["Gross Credit (GC)", "Gross Debit (GC)"])
                 .is_empty() =>
         {
             return Err("the column Gross Credit (GC) is empty".to_owned());
@@ -115,7 +119,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         }
         (None, LineKind::Fee | LineKind::Other) => match &net {
             Some(net) => net.clone(),
-            None => return Ok(Item::Nothing),
+            None => return Ok(ParsedReportRecord::Nothing),
         },
     };
     let batch = format!(
@@ -124,30 +128,30 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         row.get("Merchant Account")
     );
     let (at, zone) = (row.get("Creation Date"), row.get("TimeZone"));
-    if !at.is_empty() && zone.is_empty() && !row.notation.dates.has_zone() {
+    if !at.is_empty() && zone.is_empty() && !row.notation.dates.has_default_time_zone() {
         return Err(
             "the column TimeZone is missing or empty. Give the offset of the report's \
                     times, such as --time-zone +01:00"
                 .to_owned(),
         );
     }
-    let modification = row.maybe(&["Modification Reference"]);
-    Ok(Item::Line(Line {
-        reference: row.maybe(&["Psp Reference"]),
+    let modification = row.optional_field(&["Modification Reference"]);
+    Ok(ParsedReportRecord::Line(Line {
+        reference: row.optional_field(&["Psp Reference"]),
         // A refund has an id of its own, which is not an alias of the charge.
         aliases: if kind == LineKind::Charge {
             modification
                 .iter()
                 .cloned()
                 .chain(
-                    row.maybe(&["Modification Merchant Reference"])
-                        .filter(|own| own != AUTOMATIC),
+                    row.optional_field(&["Modification Merchant Reference"])
+                        .filter(|own| own != AUTO_CAPTURE_REFERENCE),
                 )
                 .collect()
         } else {
             Vec::new()
         },
-        order: row.maybe(&["Merchant Reference"]),
+        order: row.optional_field(&["Merchant Reference"]),
         // A modification has one line for each of its outcomes, and one for each instalment.
         movement: modification.map(|id| {
             format!("{id} {word} {}", row.get("Batch Number"))
@@ -155,18 +159,18 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
                 .to_owned()
         }),
         part,
-        at: row.instant(at, zone)?,
-        share: net.map(|money| Share {
+        at: row.parse_time(at, zone)?,
+        share: net.map(|money| PayoutContribution {
             batch: batch.trim().to_owned(),
             money,
-            side: Side::Whole,
+            side: LineRoleInPayoutBatch::Whole,
         }),
         ..Line::new(kind, money)
     }))
 }
 
 /// Returns credit minus debit, or `None` if the currency is empty.
-fn amount(
+fn credit_minus_debit(
     row: &Row<'_>,
     currency: &'static str,
     debit: &'static str,
@@ -179,7 +183,7 @@ fn amount(
     let side = |name: &'static str| match row.get(name) {
         // A spreadsheet's accounting format shows 0 as a dash.
         "" | "-" => Ok(Money::new(0, currency)),
-        text => row.money(text, currency),
+        text => row.parse_money(text, currency),
     };
     let (debit, credit) = (side(debit)?, side(credit)?);
     if debit.minor != 0 && credit.minor != 0 {

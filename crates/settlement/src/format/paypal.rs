@@ -1,12 +1,12 @@
 //! PayPal's settlement report (STL). The first field of a record gives its type. Amounts are
 //! unsigned minor units, and another column says debit or credit.
 
-use super::{Footer, Format, Row};
+use super::{FooterRequirement, Row, SettlementReportFormat};
 use crate::amount;
-use crate::line::{Item, Line, LineKind, Part};
+use crate::line::{Line, LineKind, ParsedReportRecord, PartialChargeKind};
 use payments::money::Money;
 
-pub(super) const FORMAT: Format = Format {
+pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     name: "paypal",
     columns: &[
         &["Transaction ID"],
@@ -19,24 +19,27 @@ pub(super) const FORMAT: Format = Format {
     amounts: &[],
     times: &["Transaction Initiation Date"],
     ids: &["Transaction ID", "PayPal Reference ID"],
-    footer: Footer::Required,
-    read,
+    footer: FooterRequirement::Required,
+    read: parse_paypal_row,
     wanted: "PayPal's settlement report (STL): Reports, Settlement, in the business account, or the folder \
              ppreports/outgoing on its SFTP server",
 };
 
-fn minor(text: &str, currency: &str) -> Result<Money, String> {
-    amount::minor(text, currency).map_err(|why| why.to_string())
+fn parse_minor_units_field(text: &str, currency: &str) -> Result<Money, String> {
+    amount::parse_minor_amount(text, currency).map_err(|why| why.to_string())
 }
 
 /// Reads a section footer: the currency, then the gross credits and gross debits in unsigned minor
 /// units. A shorter footer states no total.
-fn total(record: &[&str]) -> Result<Item, String> {
+fn parse_section_footer(record: &[&str]) -> Result<ParsedReportRecord, String> {
     let field = |nth: usize| record.get(nth).filter(|text| !text.is_empty());
     let (Some(currency), Some(credits), Some(debits)) = (field(1), field(2), field(3)) else {
-        return Ok(Item::Nothing);
+        return Ok(ParsedReportRecord::Nothing);
     };
-    let (credits, debits) = (minor(credits, currency)?, minor(debits, currency)?);
+    let (credits, debits) = (
+        parse_minor_units_field(credits, currency)?,
+        parse_minor_units_field(debits, currency)?,
+    );
     if credits.minor < 0 || debits.minor < 0 {
         return Err("a total in the section footer (SF) is negative".to_owned());
     }
@@ -44,7 +47,7 @@ fn total(record: &[&str]) -> Result<Item, String> {
         .minor
         .checked_sub(debits.minor)
         .ok_or("a total in the section footer (SF) is too large")?;
-    Ok(Item::Total(Money {
+    Ok(ParsedReportRecord::Total(Money {
         minor: sum,
         ..credits
     }))
@@ -52,21 +55,25 @@ fn total(record: &[&str]) -> Result<Item, String> {
 
 /// Returns the first fields of a record in PayPal's own order. A footer has no column names, so a
 /// spreadsheet that reorders the columns moves its values with them.
-fn leading_fields<'r>(row: &Row<'r>) -> Vec<&'r str> {
-    const FIRST: [&str; 4] = ["CH", "Transaction ID", "Invoice ID", "PayPal Reference ID"];
+fn first_fields_in_paypal_order<'r>(row: &Row<'r>) -> Vec<&'r str> {
+    const LEADING_COLUMNS: [&str; 4] =
+        ["CH", "Transaction ID", "Invoice ID", "PayPal Reference ID"];
     // In a workbook the table need not begin in the first column.
-    let start = row.columns.place("CH").unwrap_or(0);
-    let is_reordered = row.columns.place("Transaction ID") != Some(start.saturating_add(1));
-    if is_reordered && row.columns.place("CH").is_some() && !row.get("Transaction ID").is_empty() {
-        FIRST.map(|name| row.get(name)).to_vec()
+    let start = row.columns.column_index("CH").unwrap_or(0);
+    let is_reordered = row.columns.column_index("Transaction ID") != Some(start.saturating_add(1));
+    if is_reordered
+        && row.columns.column_index("CH").is_some()
+        && !row.get("Transaction ID").is_empty()
+    {
+        LEADING_COLUMNS.map(|name| row.get(name)).to_vec()
     } else {
-        let fields = row.fields.iter().skip(start).take(FIRST.len());
+        let fields = row.fields.iter().skip(start).take(LEADING_COLUMNS.len());
         fields.map(String::as_str).collect()
     }
 }
 
-fn read(row: &Row<'_>) -> Result<Item, String> {
-    let record = leading_fields(row);
+fn parse_paypal_row(row: &Row<'_>) -> Result<ParsedReportRecord, String> {
+    let record = first_fields_in_paypal_order(row);
     let field = |nth: usize| record.get(nth).copied().unwrap_or_default();
     match field(0).to_ascii_uppercase().as_str() {
         "SB" => {}
@@ -75,16 +82,16 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             let count = field(1);
             return count
                 .parse()
-                .map(Item::Count)
+                .map(ParsedReportRecord::Count)
                 .map_err(|_| format!("the record count (RC) {count:?} is not a number"));
         }
-        "SF" => return total(&record),
-        "FF" => return Ok(Item::End),
-        "RH" | "FH" | "SH" | "SC" | "RF" => return Ok(Item::Nothing),
+        "SF" => return parse_section_footer(&record),
+        "FF" => return Ok(ParsedReportRecord::End),
+        "RH" | "FH" | "SH" | "SC" | "RF" => return Ok(ParsedReportRecord::Nothing),
         "CH" => return Err("the columns change here. Load each report as its own file".to_owned()),
         other => return Err(format!("the record type {other:?} is not known")),
     }
-    let money = minor(
+    let money = parse_minor_units_field(
         row.get("Gross Transaction Amount"),
         row.get("Gross Transaction Currency"),
     )?;
@@ -109,15 +116,15 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             ));
         }
     };
-    let kind = kind(&row.get("Transaction Event Code").to_ascii_uppercase())?;
-    let own = row.maybe(&["Transaction ID"]);
+    let kind = classify_event_code(&row.get("Transaction Event Code").to_ascii_uppercase())?;
+    let own = row.optional_field(&["Transaction ID"]);
     // The parent transaction: the charge of a refund, or the order or authorisation of a charge.
     let parent = match row
         .get("PayPal Reference ID Type")
         .to_ascii_uppercase()
         .as_str()
     {
-        "TXN" | "ODR" => row.maybe(&["PayPal Reference ID"]),
+        "TXN" | "ODR" => row.optional_field(&["PayPal Reference ID"]),
         _ => None,
     };
     let (reference, aliases) = match kind {
@@ -125,23 +132,23 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         LineKind::Refund | LineKind::Chargeback => (parent.clone().or_else(|| own.clone()), None),
         LineKind::Fee | LineKind::Other => (own.clone(), None),
     };
-    Ok(Item::Line(Line {
+    Ok(ParsedReportRecord::Line(Line {
         reference,
         aliases: aliases.into_iter().collect(),
-        order: row.maybe(&["Invoice ID", "Custom Field"]),
+        order: row.optional_field(&["Invoice ID", "Custom Field"]),
         movement: own,
         // A capture may be for less than its authorisation.
         part: parent
             .filter(|_| kind == LineKind::Charge)
-            .map(|_| Part::Capture),
-        at: row.instant(row.get("Transaction Initiation Date"), "")?,
+            .map(|_| PartialChargeKind::Capture),
+        at: row.parse_time(row.get("Transaction Initiation Date"), "")?,
         ..Line::new(kind, money)
     }))
 }
 
 /// Classifies an event code by its group. Only reversals that return a customer's payment are
 /// refunds.
-fn kind(code: &str) -> Result<LineKind, String> {
+fn classify_event_code(code: &str) -> Result<LineKind, String> {
     let digits = code.strip_prefix('T').filter(|digits| digits.len() == 4);
     let is_code = digits.is_some_and(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
     Ok(match (code.get(..3).filter(|_| is_code), code) {

@@ -3,15 +3,15 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use crate::amount::{Decimals, decimal};
-use crate::line::{LineKind, Part};
-use crate::time::Dates;
+use crate::amount::{DecimalMarkEvidence, parse_decimal_amount};
+use crate::line::{LineKind, PartialChargeKind};
+use crate::time::ReportDateParser;
 use payments::money::Money;
 use payments::time::Instant;
 
 /// Reduces a heading or a type to its letters and digits in lower case, so that `created (UTC)`,
 /// `Created UTC` and `created_utc` are equal.
-pub(crate) fn key(text: &str) -> String {
+pub(crate) fn normalize_column_or_type_name(text: &str) -> String {
     text.chars()
         .filter(|c| c.is_alphanumeric())
         .flat_map(char::to_lowercase)
@@ -19,17 +19,20 @@ pub(crate) fn key(text: &str) -> String {
 }
 
 /// The header row.
-pub(crate) struct Columns {
+pub(crate) struct HeaderColumns {
     names: Vec<String>,
     keys: Vec<String>,
-    /// The positions that were already searched for, because every row asks for the same ones.
+    /// Caches the position of each column name that was searched for, because every row asks for the same ones.
     places: RefCell<BTreeMap<&'static str, Option<usize>>>,
 }
 
-impl Columns {
+impl HeaderColumns {
     pub(crate) fn new(names: Vec<String>) -> Self {
         Self {
-            keys: names.iter().map(|name| key(name)).collect(),
+            keys: names
+                .iter()
+                .map(|name| normalize_column_or_type_name(name))
+                .collect(),
             names,
             places: RefCell::default(),
         }
@@ -40,87 +43,91 @@ impl Columns {
     }
 
     /// Counts the columns that have this name.
-    pub(crate) fn count(&self, name: &str) -> usize {
-        let wanted = key(name);
+    pub(crate) fn count_with_name(&self, name: &str) -> usize {
+        let wanted = normalize_column_or_type_name(name);
         self.keys.iter().filter(|known| **known == wanted).count()
     }
 
-    pub(crate) fn place(&self, name: &'static str) -> Option<usize> {
+    pub(crate) fn column_index(&self, name: &'static str) -> Option<usize> {
         *self.places.borrow_mut().entry(name).or_insert_with(|| {
-            let wanted = key(name);
+            let wanted = normalize_column_or_type_name(name);
             self.keys.iter().position(|known| *known == wanted)
         })
     }
 
     /// Returns the first filled field among columns that mean the same, or an empty text.
-    pub(crate) fn any<'f>(&self, fields: &'f [String], names: &[&'static str]) -> &'f str {
+    pub(crate) fn first_non_empty_field<'f>(
+        &self,
+        fields: &'f [String],
+        names: &[&'static str],
+    ) -> &'f str {
         names
             .iter()
-            .filter_map(|name| fields.get(self.place(name)?))
+            .filter_map(|name| fields.get(self.column_index(name)?))
             .find(|field| !field.is_empty())
             .map_or("", String::as_str)
     }
 }
 
-/// How one file writes its values.
-pub(crate) struct Notation {
-    pub decimals: Decimals,
-    pub dates: Dates,
-    /// Types of line that the person who loads the file declared as concerning no customer.
+/// How one settlement report writes its amounts, dates and transaction types.
+pub(crate) struct ReportValueFormats {
+    pub decimals: DecimalMarkEvidence,
+    pub dates: ReportDateParser,
+    /// The transaction types that the person who loads the report declared as concerning no customer.
     pub other_types: Vec<String>,
 }
 
-/// Types of line as the provider spells them, separated by spaces, and what they mean.
-pub(super) type Types = [(&'static str, LineKind, Option<Part>)];
+/// A table of transaction types as the provider spells them, separated by spaces, and what they mean.
+pub(super) type TransactionTypeTable = [(&'static str, LineKind, Option<PartialChargeKind>)];
 
 pub(crate) struct Row<'r> {
-    pub columns: &'r Columns,
+    pub columns: &'r HeaderColumns,
     pub fields: &'r [String],
-    pub notation: &'r Notation,
+    pub notation: &'r ReportValueFormats,
 }
 
 impl<'r> Row<'r> {
     /// Returns a field by the name of its column. It is empty if there is no such column.
     pub(crate) fn get(&self, name: &'static str) -> &'r str {
-        self.any(&[name])
+        self.first_non_empty_field(&[name])
     }
 
     /// Returns the first filled field among columns that mean the same.
-    pub(crate) fn any(&self, names: &[&'static str]) -> &'r str {
-        self.columns.any(self.fields, names)
+    pub(crate) fn first_non_empty_field(&self, names: &[&'static str]) -> &'r str {
+        self.columns.first_non_empty_field(self.fields, names)
     }
 
-    /// The same, with `None` for an empty field.
-    pub(super) fn maybe(&self, names: &[&'static str]) -> Option<String> {
-        Some(self.any(names))
+    /// Returns the first filled field among columns that mean the same, or `None` if all of them are empty.
+    pub(super) fn optional_field(&self, names: &[&'static str]) -> Option<String> {
+        Some(self.first_non_empty_field(names))
             .filter(|text| !text.is_empty())
             .map(str::to_owned)
     }
 
-    /// Returns every filled field with the [`key`] of its column.
-    pub(super) fn filled(&self) -> impl Iterator<Item = (&'r str, &'r str)> {
+    /// Returns every filled field with the [`normalize_column_or_type_name`] of its column.
+    pub(super) fn non_empty_fields(&self) -> impl Iterator<Item = (&'r str, &'r str)> {
         let keys = self.columns.keys.iter().map(String::as_str);
         keys.zip(self.fields.iter().map(String::as_str))
             .filter(|(_, field)| !field.is_empty())
     }
 
-    pub(crate) fn money(&self, text: &str, currency: &str) -> Result<Money, String> {
-        decimal(text, currency, self.notation.decimals).map_err(|why| why.to_string())
+    pub(crate) fn parse_money(&self, text: &str, currency: &str) -> Result<Money, String> {
+        parse_decimal_amount(text, currency, self.notation.decimals).map_err(|why| why.to_string())
     }
 
     /// Reads a time, or returns `None` for an empty field. `zone` may be empty.
-    pub(super) fn instant(&self, text: &str, zone: &str) -> Result<Option<Instant>, String> {
-        let read = (!text.is_empty()).then(|| self.notation.dates.instant(text, zone));
+    pub(super) fn parse_time(&self, text: &str, zone: &str) -> Result<Option<Instant>, String> {
+        let read = (!text.is_empty()).then(|| self.notation.dates.parse_timestamp(text, zone));
         read.transpose().map_err(|why| why.to_string())
     }
 
     /// Looks up the type of a line in any letter case, and returns it in the provider's spelling.
     /// An unknown type is refused, because it may be a charge that would never be compared.
-    pub(super) fn kind(
+    pub(super) fn classify_line_type(
         &self,
         word: &'r str,
-        types: &Types,
-    ) -> Result<(&'r str, LineKind, Option<Part>), String> {
+        types: &TransactionTypeTable,
+    ) -> Result<(&'r str, LineKind, Option<PartialChargeKind>), String> {
         let is_word = |known: &str| {
             let letter = |c: &char| c.is_alphanumeric();
             let lower = |c: char| c.to_ascii_lowercase();

@@ -2,56 +2,59 @@
 //! Amounts are decimal major units. Times are UTC unless another zone was chosen, which the report
 //! does not say.
 
-use super::row::Types;
-use super::{AmountColumn, Footer, Format, Row};
-use crate::line::{Item, Line, LineKind, Part, Share, Side};
+use super::row::TransactionTypeTable;
+use super::{AmountColumn, FooterRequirement, Row, SettlementReportFormat};
+use crate::line::{
+    Line, LineKind, LineRoleInPayoutBatch, ParsedReportRecord, PartialChargeKind,
+    PayoutContribution,
+};
 use payments::money::Money;
 
-pub(super) const FORMAT: Format = Format {
+pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     name: "stripe",
     columns: &[
         &["balance_transaction_id", "id"],
-        CREATED,
+        CREATION_TIME_COLUMNS,
         &["currency"],
-        GROSS,
-        CATEGORY,
+        GROSS_AMOUNT_COLUMNS,
+        CATEGORY_COLUMNS,
     ],
-    kind: CATEGORY,
+    kind: CATEGORY_COLUMNS,
     amounts: &[
         AmountColumn {
-            names: GROSS,
+            names: GROSS_AMOUNT_COLUMNS,
             currency: &["currency"],
         },
         AmountColumn {
-            names: FEE,
-            currency: SETTLED_IN,
+            names: FEE_COLUMNS,
+            currency: SETTLEMENT_CURRENCY_COLUMNS,
         },
         AmountColumn {
             names: &["net"],
-            currency: SETTLED_IN,
+            currency: SETTLEMENT_CURRENCY_COLUMNS,
         },
         AmountColumn {
             names: &["customer_facing_amount"],
             currency: &["customer_facing_currency"],
         },
     ],
-    times: CREATED,
+    times: CREATION_TIME_COLUMNS,
     // Stripe's ids have letters, so no spreadsheet takes them for numbers.
     ids: &[],
-    footer: Footer::None,
-    read,
+    footer: FooterRequirement::None,
+    read: parse_stripe_row,
     wanted: "Stripe's itemised payout reconciliation or balance report: Dashboard, Reports, Download, Itemized; \
              with the columns charge_id, payment_intent_id and your order's metadata",
 };
 
-const CREATED: &[&str] = &["created_utc", "Created date (UTC)", "created"];
-const GROSS: &[&str] = &["gross", "amount"];
-const FEE: &[&str] = &["fee", "fees"];
-const SETTLED_IN: &[&str] = &["Converted Currency", "currency"];
-const CATEGORY: &[&str] = &["reporting_category", "type"];
+const CREATION_TIME_COLUMNS: &[&str] = &["created_utc", "Created date (UTC)", "created"];
+const GROSS_AMOUNT_COLUMNS: &[&str] = &["gross", "amount"];
+const FEE_COLUMNS: &[&str] = &["fee", "fees"];
+const SETTLEMENT_CURRENCY_COLUMNS: &[&str] = &["Converted Currency", "currency"];
+const CATEGORY_COLUMNS: &[&str] = &["reporting_category", "type"];
 
 /// Categories of the reports, and the types of the older balance history.
-const TYPES: &Types = &[
+const TRANSACTION_TYPES: &TransactionTypeTable = &[
     ("charge payment", LineKind::Charge, None),
     (
         "refund refund_failure payment_refund",
@@ -62,7 +65,7 @@ const TYPES: &Types = &[
     (
         "partial_capture_reversal charge_failure payment_failure_refund payment_reversal",
         LineKind::Refund,
-        Some(Part::Undone),
+        Some(PartialChargeKind::Undone),
     ),
     ("dispute dispute_reversal", LineKind::Chargeback, None),
     (
@@ -91,15 +94,18 @@ const TYPES: &Types = &[
     ),
 ];
 
-fn read(row: &Row<'_>) -> Result<Item, String> {
+fn parse_stripe_row(row: &Row<'_>) -> Result<ParsedReportRecord, String> {
     let description = row.get("description");
-    let source = row.any(&["source_id", "source"]);
-    let (category, mut kind, part) = row.kind(row.any(CATEGORY), TYPES)?;
+    let source = row.first_non_empty_field(&["source_id", "source"]);
+    let (category, mut kind, part) = row.classify_line_type(
+        row.first_non_empty_field(CATEGORY_COLUMNS),
+        TRANSACTION_TYPES,
+    )?;
     if category == "adjustment" && description.starts_with("Chargeback") {
         kind = LineKind::Chargeback;
     }
     let currency = row.get("currency");
-    let gross = row.money(row.any(GROSS), currency)?;
+    let gross = row.parse_money(row.first_non_empty_field(GROSS_AMOUNT_COLUMNS), currency)?;
     // Use the amount that the customer paid, if the payout is in another currency.
     let money = match (
         row.get("customer_facing_amount"),
@@ -107,7 +113,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     ) {
         ("", _) | (_, "") => gross.clone(),
         (amount, currency) => {
-            let facing = row.money(amount, currency)?;
+            let facing = row.parse_money(amount, currency)?;
             Money {
                 minor: facing
                     .minor
@@ -124,7 +130,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             .any(|start| id.starts_with(start))
     };
     // The export of one payout has the charge's id where other reports have the line's own.
-    let own = row.any(&["balance_transaction_id", "id"]);
+    let own = row.first_non_empty_field(&["balance_transaction_id", "id"]);
     let mut aliases: Vec<String> = Vec::new();
     for id in [
         row.get("charge_id"),
@@ -145,7 +151,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         Some(aliases.remove(0))
     };
     let mut order = None;
-    for (name, field) in row.filled() {
+    for (name, field) in row.non_empty_fields() {
         // The headings are `payment_metadata[order_id]`, or `order_id (metadata)`.
         let metadata = name.strip_prefix("paymentmetadata");
         let Some(name) = metadata.or_else(|| name.strip_suffix("metadata")) else {
@@ -157,48 +163,53 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             aliases.push(field.to_owned());
         }
     }
-    let zone = if row.any(&["created_utc", "Created date (UTC)"]).is_empty() {
+    let zone = if row
+        .first_non_empty_field(&["created_utc", "Created date (UTC)"])
+        .is_empty()
+    {
         ""
     } else {
         "UTC"
     };
-    Ok(Item::Line(Line {
+    Ok(ParsedReportRecord::Line(Line {
         reference: reference.or_else(|| {
             Some(source)
                 .filter(|source| !source.is_empty())
                 .map(str::to_owned)
         }),
         aliases,
-        order: order.or_else(|| order_in(description)),
+        order: order.or_else(|| order_id_in_description(description)),
         movement: (!own.is_empty() && !is_charge(&own)).then(|| own.to_owned()),
         part,
-        at: row.instant(row.any(CREATED), zone)?,
-        share: share(row, category, source, &gross)?,
+        at: row.parse_time(row.first_non_empty_field(CREATION_TIME_COLUMNS), zone)?,
+        share: line_contribution_to_payout(row, category, source, &gross)?,
         ..Line::new(kind, money)
     }))
 }
 
-/// Returns the line's contribution to its payout. A failed payout comes back in a later payout, if
-/// at all.
-fn share(
+/// Returns a report line's contribution to its payout. A failed payout comes back in a later payout, if at all.
+fn line_contribution_to_payout(
     row: &Row<'_>,
     category: &str,
     source: &str,
     gross: &Money,
-) -> Result<Option<Share>, String> {
+) -> Result<Option<PayoutContribution>, String> {
     let (payout, side) = match (category, row.get("automatic_payout_id")) {
-        ("payout", "") => (source, Side::Payout),
-        ("payout", own) => (own, Side::Whole),
-        (_, own) if own == source => ("", Side::Line),
-        (_, own) => (own, Side::Line),
+        ("payout", "") => (source, LineRoleInPayoutBatch::Payout),
+        ("payout", own) => (own, LineRoleInPayoutBatch::Whole),
+        (_, own) if own == source => ("", LineRoleInPayoutBatch::Line),
+        (_, own) => (own, LineRoleInPayoutBatch::Line),
     };
     let gross = match row.get("Converted Amount") {
         "" => gross.clone(),
-        converted => row.money(converted, row.any(SETTLED_IN))?,
+        converted => row.parse_money(
+            converted,
+            row.first_non_empty_field(SETTLEMENT_CURRENCY_COLUMNS),
+        )?,
     };
-    let fee = match row.any(FEE) {
+    let fee = match row.first_non_empty_field(FEE_COLUMNS) {
         "" => Money::new(0, gross.currency.code()),
-        fee => row.money(fee, gross.currency.code())?,
+        fee => row.parse_money(fee, gross.currency.code())?,
     };
     let minor = gross
         .minor
@@ -209,12 +220,12 @@ fn share(
         currency: gross.currency.clone(),
     };
     let stated = row.get("net");
-    if !stated.is_empty() && row.money(stated, gross.currency.code())? != net {
+    if !stated.is_empty() && row.parse_money(stated, gross.currency.code())? != net {
         return Err(format!(
             "gross minus fee is {net}, but the column net has {stated}"
         ));
     }
-    Ok((!payout.is_empty()).then(|| Share {
+    Ok((!payout.is_empty()).then(|| PayoutContribution {
         batch: format!("payout {payout}"),
         money: net,
         side,
@@ -222,7 +233,7 @@ fn share(
 }
 
 /// The order that a description names, as in `Order 1041` or `Payment for #1041`.
-fn order_in(description: &str) -> Option<String> {
+fn order_id_in_description(description: &str) -> Option<String> {
     let mut words = description.split_whitespace().peekable();
     while let Some(word) = words.next() {
         let is_number = |word: &str| word.chars().any(|c| c.is_ascii_digit());

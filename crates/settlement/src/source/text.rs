@@ -9,51 +9,52 @@ use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::{
-    Decoding, EachRecord, End, LARGEST_FILE, LONGEST_RECORD, Record, clean, refuse_other_files,
+    EncodingCertainty, MAX_FILE_BYTES, MAX_RECORD_BYTES, Record, RecordCallback, RecordTerminator,
+    clean_field_text, reject_unsupported_file_type,
 };
 use crate::error::BadReport;
-use crate::format::Format;
+use crate::format::SettlementReportFormat;
 use crate::options::Options;
-use crate::table::MOST_ABOVE;
+use crate::table::MAX_RECORDS_BEFORE_HEADER;
 
 /// The bytes from which the encoding and the delimiter are detected.
-const SAMPLE: u64 = 64 * 1024;
+const DETECTION_SAMPLE_BYTES: u64 = 64 * 1024;
 
-/// The last one wins a tie.
+/// The field delimiters that are tried. If several fit equally well, the last one in this list is chosen.
 const DELIMITERS: [u8; 4] = [b'|', b'\t', b';', b','];
 
-pub(super) fn read(
+pub(super) fn read_delimited_records(
     mut from: impl Read,
-    format: &Format,
+    format: &SettlementReportFormat,
     options: &Options,
-    each: EachRecord<'_>,
+    each: RecordCallback<'_>,
 ) -> Result<(), BadReport> {
-    let raw = sample(&mut from)?;
-    refuse_other_files(&raw)?;
+    let raw = read_detection_sample(&mut from)?;
+    reject_unsupported_file_type(&raw)?;
     let given = options.encoding.map(|encoding| encoding.0);
     let mut decoded = DecodeReaderBytesBuilder::new()
-        .encoding(given.or_else(|| utf_16_without_mark(&raw)))
+        .encoding(given.or_else(|| detect_utf_16_without_bom(&raw)))
         .bom_override(true)
         .utf8_passthru(true)
         .strip_bom(true)
         .build(raw.as_slice().chain(from));
-    let start = sample(&mut decoded)?;
+    let start = read_detection_sample(&mut decoded)?;
     let whole = BufReader::new(start.as_slice().chain(decoded));
-    let mut records = Records::new(whole, delimiter(&start, format));
+    let mut records = DelimitedRecordReader::new(whole, detect_delimiter(&start, format));
     while let Some(record) = records.next_record()? {
         each(record)?;
     }
     Ok(())
 }
 
-fn sample(from: &mut impl Read) -> Result<Vec<u8>, BadReport> {
+fn read_detection_sample(from: &mut impl Read) -> Result<Vec<u8>, BadReport> {
     let mut start = Vec::new();
-    from.take(SAMPLE).read_to_end(&mut start)?;
+    from.take(DETECTION_SAMPLE_BYTES).read_to_end(&mut start)?;
     Ok(start)
 }
 
-/// Column names are ASCII, so in UTF-16 every second byte is 0.
-fn utf_16_without_mark(start: &[u8]) -> Option<&'static Encoding> {
+/// Detects UTF-16 without a byte order mark. Column names are ASCII, so in UTF-16 every second byte is 0.
+fn detect_utf_16_without_bom(start: &[u8]) -> Option<&'static Encoding> {
     match start {
         [1..=127, 0, 1..=127, 0, ..] => Some(UTF_16LE),
         [0, 1..=127, 0, 1..=127, ..] => Some(UTF_16BE),
@@ -63,28 +64,33 @@ fn utf_16_without_mark(start: &[u8]) -> Option<&'static Encoding> {
 
 /// Returns the delimiter that gives a record with the most required columns, and then with the
 /// most fields. A first line such as `sep=;` is therefore just a title.
-fn delimiter(start: &[u8], format: &Format) -> u8 {
+fn detect_delimiter(start: &[u8], format: &SettlementReportFormat) -> u8 {
     let score = |delimiter: &u8| {
-        let mut records = Records::new(start, *delimiter);
+        let mut records = DelimitedRecordReader::new(start, *delimiter);
         std::iter::from_fn(|| records.next_record().ok().flatten())
-            .take(MOST_ABOVE + 1)
-            .map(|record| (format.count_columns(&record.fields), record.fields.len()))
+            .take(MAX_RECORDS_BEFORE_HEADER + 1)
+            .map(|record| {
+                (
+                    format.count_required_columns_present(&record.fields),
+                    record.fields.len(),
+                )
+            })
             .max()
     };
     DELIMITERS.into_iter().max_by_key(score).unwrap_or(b',')
 }
 
-/// The position within a field.
+/// The parser's position within a CSV field, such as inside or after quotes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum FieldPosition {
+enum CsvFieldParseState {
     Start,
     Plain,
     Quoted,
-    /// After a quote that closes the field, unless a second one follows.
+    /// The parser is after a quote that closes the field, unless a second quote follows.
     Closed,
 }
 
-struct Records<R> {
+struct DelimitedRecordReader<R> {
     bytes: Bytes<R>,
     delimiter: u8,
     line: u64,
@@ -93,7 +99,7 @@ struct Records<R> {
     bytes_read: u64,
 }
 
-impl<R: BufRead> Records<R> {
+impl<R: BufRead> DelimitedRecordReader<R> {
     fn new(from: R, delimiter: u8) -> Self {
         Self {
             bytes: from.bytes(),
@@ -109,8 +115,11 @@ impl<R: BufRead> Records<R> {
         for byte in &mut self.bytes {
             let byte = byte?;
             self.bytes_read += 1;
-            if self.bytes_read > LARGEST_FILE {
-                return Err(BadReport::too_many_bytes("unpacked file", LARGEST_FILE));
+            if self.bytes_read > MAX_FILE_BYTES {
+                return Err(BadReport::size_limit_exceeded(
+                    "unpacked file",
+                    MAX_FILE_BYTES,
+                ));
             }
             match (std::mem::replace(&mut self.previous, byte), byte) {
                 (b'\r', b'\n') => {}
@@ -129,63 +138,68 @@ impl<R: BufRead> Records<R> {
             line: self.line,
             fields: Vec::new(),
             delimiter: Some(char::from(self.delimiter)),
-            end: End::OfLine,
-            decoding: Decoding::Certain,
+            end: RecordTerminator::OfLine,
+            decoding: EncodingCertainty::Certain,
         };
         let mut field = Vec::new();
-        let mut state = FieldPosition::Start;
+        let mut state = CsvFieldParseState::Start;
         let mut opened_at = self.line;
-        for length in 0..=LONGEST_RECORD {
+        for length in 0..=MAX_RECORD_BYTES {
             let Some(byte) = self.next_byte()? else {
-                if state == FieldPosition::Quoted {
-                    return Err(open_quote(opened_at));
+                if state == CsvFieldParseState::Quoted {
+                    return Err(unclosed_quote_error(opened_at));
                 }
-                record.end = End::OfFile;
-                record.push(&field);
+                record.end = RecordTerminator::OfFile;
+                record.push_field(&field);
                 return Ok((length > 0).then_some(record));
             };
             state = match (state, byte) {
-                (FieldPosition::Quoted, b'"') => FieldPosition::Closed,
-                (FieldPosition::Quoted, _) | (FieldPosition::Closed, b'"') => {
+                (CsvFieldParseState::Quoted, b'"') => CsvFieldParseState::Closed,
+                (CsvFieldParseState::Quoted, _) | (CsvFieldParseState::Closed, b'"') => {
                     field.push(byte);
-                    FieldPosition::Quoted
+                    CsvFieldParseState::Quoted
                 }
                 (_, b'\n') => {
-                    record.push(&field);
+                    record.push_field(&field);
                     return Ok(Some(record));
                 }
                 _ if byte == self.delimiter => {
-                    record.push(&field);
+                    record.push_field(&field);
                     field.clear();
-                    FieldPosition::Start
+                    CsvFieldParseState::Start
                 }
-                (FieldPosition::Start, b'"') => {
+                (CsvFieldParseState::Start, b'"') => {
                     opened_at = self.line;
-                    FieldPosition::Quoted
+                    CsvFieldParseState::Quoted
                 }
-                (FieldPosition::Start | FieldPosition::Closed, b' ') => state,
+                (CsvFieldParseState::Start | CsvFieldParseState::Closed, b' ') => state,
                 // The quote that seemed to close the field opens a field of a later line.
-                (FieldPosition::Closed, _) if opened_at != self.line => {
-                    return Err(open_quote(opened_at));
+                (CsvFieldParseState::Closed, _) if opened_at != self.line => {
+                    return Err(unclosed_quote_error(opened_at));
                 }
-                (FieldPosition::Start | FieldPosition::Plain | FieldPosition::Closed, _) => {
+                (
+                    CsvFieldParseState::Start
+                    | CsvFieldParseState::Plain
+                    | CsvFieldParseState::Closed,
+                    _,
+                ) => {
                     field.push(byte);
-                    FieldPosition::Plain
+                    CsvFieldParseState::Plain
                 }
             };
         }
-        Err(if state == FieldPosition::Quoted {
-            open_quote(opened_at)
+        Err(if state == CsvFieldParseState::Quoted {
+            unclosed_quote_error(opened_at)
         } else {
             let why = format!(
-                "the line is longer than {LONGEST_RECORD} bytes. Check that this is the report"
+                "the line is longer than {MAX_RECORD_BYTES} bytes. Check that this is the report"
             );
             BadReport::at_line(record.line, why)
         })
     }
 }
 
-fn open_quote(line: u64) -> BadReport {
+fn unclosed_quote_error(line: u64) -> BadReport {
     BadReport::at_line(
         line,
         "a quote is opened and not closed, so it would hide the lines after it. Remove the quote, \
@@ -194,13 +208,13 @@ fn open_quote(line: u64) -> BadReport {
 }
 
 impl Record {
-    fn push(&mut self, field: &[u8]) {
+    fn push_field(&mut self, field: &[u8]) {
         if let Ok(text) = str::from_utf8(field) {
-            self.fields.push(clean(text));
+            self.fields.push(clean_field_text(text));
         } else {
-            self.decoding = Decoding::Guessed;
+            self.decoding = EncodingCertainty::Guessed;
             let (text, _) = WINDOWS_1252.decode_without_bom_handling(field);
-            self.fields.push(clean(&text));
+            self.fields.push(clean_field_text(&text));
         }
     }
 }

@@ -7,25 +7,27 @@ use std::ops::ControlFlow;
 use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxError};
 use zip::ZipArchive;
 
-use super::{Decoding, EachRecord, End, Record, clean};
+use super::{EncodingCertainty, Record, RecordCallback, RecordTerminator, clean_field_text};
 use crate::error::BadReport;
-use crate::format::Format;
-use crate::table::MOST_ABOVE;
+use crate::format::SettlementReportFormat;
+use crate::table::MAX_RECORDS_BEFORE_HEADER;
 
 /// The largest workbook after unpacking, in bytes. Its table of texts is held in memory.
-pub const LARGEST_WORKBOOK: u64 = 256 * 1024 * 1024;
+pub const MAX_WORKBOOK_BYTES: u64 = 256 * 1024 * 1024;
 
-/// Cells to the right of this many columns are not read.
-pub const MOST_COLUMNS: usize = 1_000;
+/// The maximum number of worksheet columns that are read. Cells further to the right are ignored.
+pub const MAX_SHEET_COLUMNS: usize = 1_000;
 
 /// The largest whole number up to which a cell holds every digit.
-const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
 type Workbook = Xlsx<BufReader<File>>;
 
-/// Unpacks every part to measure it, because the sizes that an archive states may be false.
-pub(super) fn check_size(archive: &mut ZipArchive<impl io::Read + Seek>) -> Result<(), BadReport> {
-    let mut left = LARGEST_WORKBOOK;
+/// Checks the workbook's size by unpacking every file in it, because the sizes that an archive states may be false.
+pub(super) fn check_unpacked_size(
+    archive: &mut ZipArchive<impl io::Read + Seek>,
+) -> Result<(), BadReport> {
+    let mut left = MAX_WORKBOOK_BYTES;
     for index in 0..archive.len() {
         let part = archive
             .by_index(index)
@@ -36,17 +38,22 @@ pub(super) fn check_size(archive: &mut ZipArchive<impl io::Read + Seek>) -> Resu
             io::copy(&mut part.take(left + 1), &mut io::sink())
                 .map_err(|why| BadReport::damaged("workbook", &why))?
         };
-        left = left
-            .checked_sub(size)
-            .ok_or_else(|| BadReport::too_many_bytes("unpacked workbook", LARGEST_WORKBOOK))?;
+        left = left.checked_sub(size).ok_or_else(|| {
+            BadReport::size_limit_exceeded("unpacked workbook", MAX_WORKBOOK_BYTES)
+        })?;
     }
     Ok(())
 }
 
 /// Reads the one visible sheet that has the format's columns. If none has them, the first sheet is
 /// read, so that the error can say what it is instead.
-pub(super) fn read(file: File, format: &Format, each: EachRecord<'_>) -> Result<(), BadReport> {
-    let mut workbook = Workbook::new(BufReader::new(file)).map_err(|why| damaged(&why))?;
+pub(super) fn read_workbook_records(
+    file: File,
+    format: &SettlementReportFormat,
+    each: RecordCallback<'_>,
+) -> Result<(), BadReport> {
+    let mut workbook =
+        Workbook::new(BufReader::new(file)).map_err(|why| damaged_workbook_error(&why))?;
     let sheets: Vec<String> = workbook
         .sheets_metadata()
         .iter()
@@ -58,9 +65,9 @@ pub(super) fn read(file: File, format: &Format, each: EachRecord<'_>) -> Result<
         let mut rows = 0;
         read_sheet(&mut workbook, sheet, &mut |record| {
             rows += 1;
-            let is_head = format.is_head(&record.fields);
+            let is_head = format.is_header_row(&record.fields);
             reports.extend(is_head.then_some(sheet.as_str()));
-            Ok(if is_head || rows > MOST_ABOVE {
+            Ok(if is_head || rows > MAX_RECORDS_BEFORE_HEADER {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
@@ -89,9 +96,12 @@ fn read_sheet(
 ) -> Result<(), BadReport> {
     let mut cells = workbook
         .worksheet_cells_reader(sheet)
-        .map_err(|why| damaged(&why))?;
+        .map_err(|why| damaged_workbook_error(&why))?;
     let mut current: Option<Record> = None;
-    while let Some(cell) = cells.next_cell().map_err(|why| damaged(&why))? {
+    while let Some(cell) = cells
+        .next_cell()
+        .map_err(|why| damaged_workbook_error(&why))?
+    {
         let (row, column) = cell.get_position();
         let line = u64::from(row) + 1;
         if let Some(finished) = current.take_if(|record| record.line != line)
@@ -99,17 +109,17 @@ fn read_sheet(
         {
             return Ok(());
         }
-        let text = text_of(cell.get_value());
-        let column = usize::try_from(column).unwrap_or(MOST_COLUMNS);
-        if text.is_empty() || column >= MOST_COLUMNS {
+        let text = cell_to_text(cell.get_value());
+        let column = usize::try_from(column).unwrap_or(MAX_SHEET_COLUMNS);
+        if text.is_empty() || column >= MAX_SHEET_COLUMNS {
             continue;
         }
         let record = current.get_or_insert_with(|| Record {
             line,
             fields: Vec::new(),
             delimiter: None,
-            end: End::OfLine,
-            decoding: Decoding::Certain,
+            end: RecordTerminator::OfLine,
+            decoding: EncodingCertainty::Certain,
         });
         record.fields.resize(column, String::new());
         record.fields.push(text);
@@ -117,19 +127,19 @@ fn read_sheet(
     current.map_or(Ok(()), |last| each(last).map(drop))
 }
 
-fn damaged(why: &XlsxError) -> BadReport {
+fn damaged_workbook_error(why: &XlsxError) -> BadReport {
     BadReport::damaged("workbook", why)
 }
 
-/// Writes a cell as text that has only one reading.
-fn text_of(cell: &DataRef<'_>) -> String {
+/// Formats a cell's value as text that can be parsed in only one way.
+fn cell_to_text(cell: &DataRef<'_>) -> String {
     match cell {
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
-            clean(text)
+            clean_field_text(text)
         }
-        DataRef::SharedString(text) => clean(text),
+        DataRef::SharedString(text) => clean_field_text(text),
         DataRef::Int(number) => number.to_string(),
-        DataRef::Float(number) => number_text(*number),
+        DataRef::Float(number) => format_cell_number(*number),
         DataRef::DateTime(time) => {
             let (year, month, day, hour, minute, second, milli) = time.to_ymd_hms_milli();
             let clock = format!("{hour:02}:{minute:02}:{second:02}.{milli:03}");
@@ -145,8 +155,8 @@ fn text_of(cell: &DataRef<'_>) -> String {
     }
 }
 
-fn number_text(number: f64) -> String {
-    if number.abs() > LARGEST_EXACT {
+fn format_cell_number(number: f64) -> String {
+    if number.abs() > MAX_EXACT_INTEGER {
         return format!("{number:E}").replace('E', "E+");
     }
     let exact = number.to_string();

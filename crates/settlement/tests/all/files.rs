@@ -6,10 +6,10 @@ use std::io::{Cursor, Write as _};
 
 use payments::money::Money;
 use proptest::prelude::*;
-use settlement::amount::Mark;
+use settlement::amount::DecimalMark;
 use settlement::line::{Line, LineKind};
-use settlement::options::{LongIds, Options, TextEncoding};
-use settlement::time::{DateOrder, offset};
+use settlement::options::{LongNumericIdPolicy, Options, TextEncoding};
+use settlement::time::{DateOrder, parse_zone_offset};
 use zip::write::SimpleFileOptions;
 
 use crate::report::loaded_with;
@@ -331,7 +331,7 @@ fn an_option_answers_what_a_refusal_asks() {
             "ref;type;amount;currency\ntr_1;charge;12,050;EUR\n".into(),
             "--decimal",
             Options {
-                decimal_mark: Some(Mark::Comma),
+                decimal_mark: Some(DecimalMark::Comma),
                 ..none()
             },
             "ref,type,amount,currency\ntr_1,charge,12.05,EUR\n",
@@ -341,7 +341,7 @@ fn an_option_answers_what_a_refusal_asks() {
             encoding_rs::WINDOWS_1251.encode(&russian).0.into(),
             "--encoding",
             Options {
-                encoding: TextEncoding::named("windows-1251"),
+                encoding: TextEncoding::from_label("windows-1251"),
                 ..none()
             },
             &russian,
@@ -351,7 +351,7 @@ fn an_option_answers_what_a_refusal_asks() {
             ADYEN.replace("CET", "CST").into(),
             "--time-zone",
             Options {
-                zone: offset("+1"),
+                zone: parse_zone_offset("+1"),
                 ..none()
             },
             ADYEN,
@@ -361,7 +361,7 @@ fn an_option_answers_what_a_refusal_asks() {
             ADYEN.replace("CET", "").into(),
             "--time-zone",
             Options {
-                zone: offset("+1"),
+                zone: parse_zone_offset("+1"),
                 ..none()
             },
             ADYEN,
@@ -421,7 +421,7 @@ fn ids_that_a_spreadsheet_took_for_numbers_are_refused() {
         "one zero is chance"
     );
     let trusted = Options {
-        long_ids: LongIds::Trusted,
+        long_ids: LongNumericIdPolicy::Trusted,
         ..Options::default()
     };
     assert!(loaded_with("adyen", rounded, &trusted).is_ok());

@@ -1,13 +1,13 @@
 //! Every provider's columns, and what happens to files on their way.
 
 use settlement::error::BadReport;
-use settlement::format::{FORMATS, Format};
-use settlement::line::{Line, Part};
+use settlement::format::{SETTLEMENT_REPORT_FORMATS, SettlementReportFormat};
+use settlement::line::{Line, PartialChargeKind};
 use settlement::options::Options;
 use settlement::report::{Report, Summary};
 
-fn form(name: &str) -> &'static Format {
-    FORMATS
+fn form(name: &str) -> &'static SettlementReportFormat {
+    SETTLEMENT_REPORT_FORMATS
         .iter()
         .find(|format| format.name == name)
         .expect("a form")
@@ -26,7 +26,7 @@ pub fn loaded_with(
     let file = folder.path().join("report.csv");
     std::fs::write(&file, text).expect("a file");
     let mut lines = Vec::new();
-    let summary = Report::open(&file, form(name), options)?.read(&mut |_, line| {
+    let summary = Report::open(&file, form(name), options)?.read_lines(&mut |_, line| {
         lines.push(line);
         Ok(())
     })?;
@@ -105,7 +105,7 @@ fn stripe_is_read_as_it_is_downloaded_whatever_the_zone_and_the_year() {
         reported(&lines),
         ["charge ch_1 EUR 1,119.00", "refund py_2 EUR -5.00"]
     );
-    assert_eq!(lines[1].part, Some(Part::Undone));
+    assert_eq!(lines[1].part, Some(PartialChargeKind::Undone));
     // The payout is in euros, and the customer paid in pounds.
     let facing = "balance_transaction_id,created_utc,currency,gross,fee,net,reporting_category,payment_intent_id,charge_id,customer_facing_amount,customer_facing_currency,payment_metadata[orderNumber]\n\
         txn_1,2026-03-01 10:00:00,eur,23.10,1.00,22.10,charge,pi_1,ch_1,20.00,gbp,77\n";

@@ -5,8 +5,10 @@ use payments::money::Money;
 use payments::time::Instant;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
-use settlement::amount::{BadAmount, Decimals, Mark, decimal};
-use settlement::time::{BadTime, DateOrder, Dates, offset};
+use settlement::amount::{
+    AmountParseError, DecimalMark, DecimalMarkEvidence, parse_decimal_amount,
+};
+use settlement::time::{DateOrder, ReportDateParser, ReportTimeError, parse_zone_offset};
 
 #[test]
 fn amounts_are_read_exactly_or_not_at_all() {
@@ -39,7 +41,7 @@ fn amounts_are_read_exactly_or_not_at_all() {
         ("1.28000E+05", "VND", 128_000),
         ("1'000.00", "CHF", 100_000),
     ] {
-        let read = decimal(text, currency, Decimals::CommaSeparated);
+        let read = parse_decimal_amount(text, currency, DecimalMarkEvidence::CommaSeparated);
         assert_eq!(read, Ok(Money::new(minor, currency)), "{text}");
     }
     for (text, currency, why) in [
@@ -62,7 +64,8 @@ fn amounts_are_read_exactly_or_not_at_all() {
         ("500.50", "JPY", "more decimals"),
         ("99999999999999999999", "EUR", "too large"),
     ] {
-        let refused = decimal(text, currency, Decimals::CommaSeparated).expect_err(text);
+        let refused = parse_decimal_amount(text, currency, DecimalMarkEvidence::CommaSeparated)
+            .expect_err(text);
         assert!(refused.to_string().contains(why), "{text}: {refused}");
     }
 }
@@ -70,11 +73,11 @@ fn amounts_are_read_exactly_or_not_at_all() {
 #[test]
 fn other_amounts_of_the_file_decide_what_a_mark_means() {
     let read = |others: &[&str], text: &str, currency: &str| {
-        let mut decimals = Decimals::Unknown;
+        let mut decimals = DecimalMarkEvidence::Unknown;
         for other in others {
-            decimals.learn(other);
+            decimals.update_from_amount_text(other);
         }
-        decimal(text, currency, decimals).map(|money| money.minor)
+        parse_decimal_amount(text, currency, decimals).map(|money| money.minor)
     };
     assert_eq!(read(&["1234,560"], "12,050", "EUR"), Ok(1_205));
     assert_eq!(read(&["7.50"], "12,050", "EUR"), Ok(1_205_000));
@@ -85,7 +88,10 @@ fn other_amounts_of_the_file_decide_what_a_mark_means() {
         (&["7.50"], "128.000", "VND"),
     ] {
         assert!(
-            matches!(read(others, text, currency), Err(BadAmount::Ambiguous(..))),
+            matches!(
+                read(others, text, currency),
+                Err(AmountParseError::Ambiguous(..))
+            ),
             "{others:?}"
         );
     }
@@ -116,12 +122,19 @@ fn times_are_utc_unless_they_say_otherwise() {
         "Tue, March 17th, 2026 at 12:00",
         "1773748800",
     ] {
-        assert_eq!(Dates::default().instant(text, ""), noon, "{text}");
+        assert_eq!(
+            ReportDateParser::default().parse_timestamp(text, ""),
+            noon,
+            "{text}"
+        );
     }
-    assert_eq!(Dates::default().instant("2026-03-17 13:00:00", "cet"), noon);
-    let china = Dates::new(None, offset("+08:00"));
-    assert_eq!(china.instant("2026-03-17 20:00:00", "CST"), noon);
-    assert_eq!(china.instant("2026-03-17 12:00:00Z", ""), noon);
+    assert_eq!(
+        ReportDateParser::default().parse_timestamp("2026-03-17 13:00:00", "cet"),
+        noon
+    );
+    let china = ReportDateParser::new(None, parse_zone_offset("+08:00"));
+    assert_eq!(china.parse_timestamp("2026-03-17 20:00:00", "CST"), noon);
+    assert_eq!(china.parse_timestamp("2026-03-17 12:00:00Z", ""), noon);
     for (text, zone, why) in [
         ("2026-03-17 13:00:00", "CST", "--time-zone"),
         ("03/11/2026", "", "2026-11-03 or 2026-03-11"),
@@ -132,27 +145,29 @@ fn times_are_utc_unless_they_say_otherwise() {
         ("2026-03-17 13:00 PM", "", "not a time"),
         ("yesterday", "", "not a time"),
     ] {
-        let refused = Dates::default().instant(text, zone).expect_err(text);
+        let refused = ReportDateParser::default()
+            .parse_timestamp(text, zone)
+            .expect_err(text);
         assert!(refused.to_string().contains(why), "{text}: {refused}");
     }
 }
 
 #[test]
 fn one_date_of_the_file_decides_the_order_of_all() {
-    let mut dates = Dates::default();
-    dates.learn("11/17/2026 9:00");
-    dates.learn("17/11/2026 9:00");
+    let mut dates = ReportDateParser::default();
+    dates.narrow_date_order("11/17/2026 9:00");
+    dates.narrow_date_order("17/11/2026 9:00");
     assert_eq!(
-        dates.instant("03/11/2026", ""),
+        dates.parse_timestamp("03/11/2026", ""),
         Ok(moment("2026-03-11T00:00:00Z"))
     );
     assert!(matches!(
-        dates.instant("17/11/2026", ""),
-        Err(BadTime::OtherOrder(_))
+        dates.parse_timestamp("17/11/2026", ""),
+        Err(ReportTimeError::OtherOrder(_))
     ));
-    let given = Dates::new(Some(DateOrder::DayMonthYear), None);
+    let given = ReportDateParser::new(Some(DateOrder::DayMonthYear), None);
     assert_eq!(
-        given.instant("17-11-26", ""),
+        given.parse_timestamp("17-11-26", ""),
         Ok(moment("2026-11-17T00:00:00Z"))
     );
 }
@@ -167,25 +182,25 @@ pub fn seeded(cases: u32) -> Config {
 }
 
 /// Writes an amount with these marks for thousands and decimals.
-pub fn written(money: &Money, thousands: &str, mark: Mark) -> String {
+pub fn written(money: &Money, thousands: &str, mark: DecimalMark) -> String {
     let mark = match mark {
-        Mark::Point => ".",
-        Mark::Comma => ",",
+        DecimalMark::Point => ".",
+        DecimalMark::Comma => ",",
     };
     money
-        .amount_grouped()
+        .format_amount_with_separators()
         .replace(',', "_")
         .replace('.', mark)
         .replace('_', thousands)
 }
 
-pub const NOTATIONS: &[(&str, Mark)] = &[
-    ("", Mark::Point),
-    ("", Mark::Comma),
-    (",", Mark::Point),
-    (".", Mark::Comma),
-    ("\u{a0}", Mark::Comma),
-    ("'", Mark::Point),
+pub const NOTATIONS: &[(&str, DecimalMark)] = &[
+    ("", DecimalMark::Point),
+    ("", DecimalMark::Comma),
+    (",", DecimalMark::Point),
+    (".", DecimalMark::Comma),
+    ("\u{a0}", DecimalMark::Comma),
+    ("'", DecimalMark::Point),
 ];
 
 const DATE_FORMS: &[(&str, DateOrder)] = &[
@@ -210,16 +225,16 @@ proptest! {
     ) {
         let money = Money::new(minor, currency);
         let text = written(&money, thousands, mark);
-        prop_assert_eq!(decimal(&text, currency, Decimals::Given(mark)), Ok(money.clone()));
-        match decimal(&text, currency, Decimals::Unknown) {
+        prop_assert_eq!(parse_decimal_amount(&text, currency, DecimalMarkEvidence::Given(mark)), Ok(money.clone()));
+        match parse_decimal_amount(&text, currency, DecimalMarkEvidence::Unknown) {
             Ok(read) => prop_assert_eq!(read, money),
-            Err(why) => prop_assert!(matches!(why, BadAmount::Ambiguous(..)), "{}", why),
+            Err(why) => prop_assert!(matches!(why, AmountParseError::Ambiguous(..)), "{}", why),
         }
     }
 
     #[test]
     fn an_accepted_amount_has_exactly_the_digits_of_its_text(text in "[-+(€ ]?[0-9.,' é]{0,12}[)€]?") {
-        if let Ok(money) = decimal(&text, "EUR", Decimals::CommaSeparated) {
+        if let Ok(money) = parse_decimal_amount(&text, "EUR", DecimalMarkEvidence::CommaSeparated) {
             let digits: String = text.chars().filter(char::is_ascii_digit).collect();
             let read = money.minor.unsigned_abs().to_string();
             prop_assert_eq!(read.trim_matches('0'), digits.trim_matches('0'));
@@ -236,16 +251,16 @@ proptest! {
         let at = DateTime::from_timestamp(seconds, 0).unwrap();
         let local = at.with_timezone(&FixedOffset::east_opt(quarters * 900).unwrap());
         let text = local.format(&[day, clock].concat()).to_string();
-        prop_assert_eq!(Dates::new(Some(order), None).instant(&text, ""), Ok(at), "{}", text);
-        match Dates::default().instant(&text, "") {
+        prop_assert_eq!(ReportDateParser::new(Some(order), None).parse_timestamp(&text, ""), Ok(at), "{}", text);
+        match ReportDateParser::default().parse_timestamp(&text, "") {
             Ok(read) => prop_assert_eq!(read, at),
-            Err(why) => prop_assert!(matches!(why, BadTime::Ambiguous(..)), "{}", why),
+            Err(why) => prop_assert!(matches!(why, ReportTimeError::Ambiguous(..)), "{}", why),
         }
     }
 
     #[test]
     fn no_text_gives_a_time_before_1970(text in "[0-9]{1,4}[-./é][0-9]{1,2}[-./][0-9]{1,4}([ T][0-9:.+é-]{0,14})?") {
-        if let Ok(at) = Dates::default().instant(&text, "") {
+        if let Ok(at) = ReportDateParser::default().parse_timestamp(&text, "") {
             prop_assert!(at.timestamp() >= -15 * 3_600, "{}", at);
         }
     }

@@ -4,26 +4,27 @@ use serde_json::Value;
 use sqlx::postgres::PgRow;
 use sqlx::{Executor, PgConnection};
 
-use crate::batch::{Batch, Response, text_literal};
-use crate::error::{is_lost, meaning, sqlstate};
+use crate::batch::{StatementBatch, StatementBatchResponse, sql_text_literal};
+use crate::error::{convert_sqlx_error, is_connection_lost, sqlstate};
 use crate::postgres::PgStore;
-use crate::rows::Reader;
-use crate::vouched;
+use crate::rows::ResultRowReader;
+use crate::trusted_statement_sql;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
-use pgconnect::Pooling;
+use pgconnect::ConnectionPoolingMode;
 use pgconnect::Session;
 
-/// The functions take their locks and then read again, which only READ COMMITTED allows.
-pub(crate) const BEGIN_WRITING: &str = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE";
+/// Begins the transaction of a guarded call. The guarded functions take their locks and then read again, which only
+/// READ COMMITTED allows.
+pub(crate) const BEGIN_READ_WRITE_SQL: &str = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE";
 
 /// A batch of calls may take this many times as long as one call.
-const BATCH_PATIENCE: u32 = 4;
+const BATCH_TIMEOUT_FACTOR: u32 = 4;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CallOutcome {
+pub(crate) enum GuardedCallOutcome {
     Done,
     Refused,
     Conflict,
@@ -31,14 +32,14 @@ pub(crate) enum CallOutcome {
 
 /// Whether a call is sent between BEGIN and COMMIT, which costs two more round trips.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Transaction {
+enum CallTransactionMode {
     Implicit,
     Explicit,
 }
 
 #[derive(Debug)]
-pub(crate) struct Answered {
-    pub(crate) word: CallOutcome,
+pub(crate) struct GuardedCallResponse {
+    pub(crate) word: GuardedCallOutcome,
     pub(crate) why: Option<String>,
     pub(crate) log: Option<LogId>,
     pub(crate) read_back: Option<Value>,
@@ -46,85 +47,93 @@ pub(crate) struct Answered {
 
 /// The reason why a call returned no result. Each variant holds a message in full sentences.
 #[derive(Debug, Clone)]
-pub(crate) enum Failed {
+pub(crate) enum GuardedCallError {
     /// The server reported an error, or the call was not sent: nothing changed.
     Nothing(String),
-    /// Another session was first, or held a lock. Nothing changed.
+    /// Another session changed the record first, or held a lock on it. Nothing changed.
     Conflict(String),
     /// The call was sent and the connection was lost: the outcome is not known.
     Lost(String),
 }
 
-impl From<Failed> for StoreError {
-    fn from(failed: Failed) -> Self {
-        let (Failed::Nothing(why) | Failed::Conflict(why) | Failed::Lost(why)) = failed;
+impl From<GuardedCallError> for StoreError {
+    fn from(failed: GuardedCallError) -> Self {
+        let (GuardedCallError::Nothing(why)
+        | GuardedCallError::Conflict(why)
+        | GuardedCallError::Lost(why)) = failed;
         Self::Unreachable { why }
     }
 }
 
-pub(crate) async fn call(
+pub(crate) async fn call_guarded_function(
     store: &PgStore,
     line: &mut Session,
     function: &str,
     order: Value,
-) -> Result<Answered, Failed> {
-    let checked = statement(store, function).await?;
+) -> Result<GuardedCallResponse, GuardedCallError> {
+    let checked = guarded_call_statement(store, function).await?;
     let has_usual_defaults = store
-        .known()
-        .is_some_and(|(_, bound)| bound.has_usual_transactions());
-    let transaction = if line.pooling == Pooling::Session && has_usual_defaults {
-        Transaction::Implicit
+        .cached_database_inspection()
+        .is_some_and(|(_, bound)| bound.has_default_transaction_mode());
+    let transaction = if line.pooling == ConnectionPoolingMode::Session && has_usual_defaults {
+        CallTransactionMode::Implicit
     } else {
-        Transaction::Explicit
+        CallTransactionMode::Explicit
     };
-    let sending = send(&mut line.connection, &checked, order, transaction);
+    let sending = send_single_call(&mut line.connection, &checked, order, transaction);
     let rows = tokio::time::timeout(store.options.act_within, sending)
         .await
-        .map_err(|_| late(function))??;
-    answer_in(function, &rows)
+        .map_err(|_| call_timeout_error(function))??;
+    parse_call_response(function, &rows)
 }
 
-async fn statement(store: &PgStore, function: &str) -> Result<Checked, Failed> {
+async fn guarded_call_statement(
+    store: &PgStore,
+    function: &str,
+) -> Result<Checked, GuardedCallError> {
     let bound = store
-        .bound()
+        .get_or_inspect_database()
         .await
-        .map_err(|why| Failed::Nothing(format!("{why}.")))?;
+        .map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
     let checked = bound
         .facts
         .read_only
         .clone()
-        .map_or_else(|| bound.call(function), Err);
-    checked.map_err(Failed::Nothing)
+        .map_or_else(|| bound.guarded_function_statement(function), Err);
+    checked.map_err(GuardedCallError::Nothing)
 }
 
-fn late(function: &str) -> Failed {
-    Failed::Lost(format!(
+fn call_timeout_error(function: &str) -> GuardedCallError {
+    GuardedCallError::Lost(format!(
         "The database did not respond to {function} in time."
     ))
 }
 
-/// Reads the response of a call. One that cannot be read still belongs to a call that ran.
-fn answer_in(function: &str, rows: &[PgRow]) -> Result<Answered, Failed> {
-    let row = rows
-        .first()
-        .ok_or_else(|| Failed::Lost(format!("The function {function} returned no row.")))?;
-    answered(function, row).map_err(|why| Failed::Lost(format!("{why}.")))
+/// Parses the response of a guarded call. If the response cannot be parsed, the call has still run.
+fn parse_call_response(
+    function: &str,
+    rows: &[PgRow],
+) -> Result<GuardedCallResponse, GuardedCallError> {
+    let row = rows.first().ok_or_else(|| {
+        GuardedCallError::Lost(format!("The function {function} returned no row."))
+    })?;
+    parse_response_row(function, row).map_err(|why| GuardedCallError::Lost(format!("{why}.")))
 }
 
-/// Makes several calls in one round trip, each in its own transaction, and returns their responses
-/// in the same order. A call that fails spares the others, unless the connection was lost.
-pub(crate) async fn call_many(
+/// Makes several guarded calls in one round trip, each in its own transaction, and returns their responses in the same
+/// order. A failed call does not affect the others, unless the connection was lost.
+pub(crate) async fn call_guarded_functions(
     store: &PgStore,
     line: &mut Session,
     calls: Vec<(String, Value)>,
-) -> Vec<Result<Answered, Failed>> {
+) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
     let count = calls.len();
     let mut answers = Vec::with_capacity(count);
     // A single call has no message to share, so it is sent with a bound parameter.
-    if count == 1 || line.pooling == Pooling::Transaction {
+    if count == 1 || line.pooling == ConnectionPoolingMode::Transaction {
         for (function, order) in calls {
-            let answer = call(store, line, &function, order).await;
-            let is_lost = matches!(answer, Err(Failed::Lost(_)));
+            let answer = call_guarded_function(store, line, &function, order).await;
+            let is_lost = matches!(answer, Err(GuardedCallError::Lost(_)));
             answers.push(answer);
             if is_lost {
                 break;
@@ -133,10 +142,12 @@ pub(crate) async fn call_many(
     } else {
         // The server stops at the first error of a message, so the calls after it are sent again.
         while let Some(rest) = calls.get(answers.len()..).filter(|rest| !rest.is_empty()) {
-            let some = send_together(store, line, rest).await;
+            let some = send_call_batch(store, line, rest).await;
             let goes_on = matches!(
                 some.last(),
-                Some(Err(Failed::Nothing(_) | Failed::Conflict(_)))
+                Some(Err(
+                    GuardedCallError::Nothing(_) | GuardedCallError::Conflict(_)
+                ))
             );
             answers.extend(some);
             if !goes_on {
@@ -145,7 +156,7 @@ pub(crate) async fn call_many(
         }
     }
     let not_sent = || {
-        Err(Failed::Nothing(
+        Err(GuardedCallError::Nothing(
             "An earlier call of the same batch failed.".to_owned(),
         ))
     };
@@ -153,49 +164,51 @@ pub(crate) async fn call_many(
     answers
 }
 
-async fn send_together(
+async fn send_call_batch(
     store: &PgStore,
     line: &mut Session,
     calls: &[(String, Value)],
-) -> Vec<Result<Answered, Failed>> {
-    let for_all = |failed: &Failed| {
+) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
+    let for_all = |failed: &GuardedCallError| {
         calls
             .iter()
             .map(|_| Err(failed.clone()))
             .collect::<Vec<_>>()
     };
-    let mut batch = Batch::default();
+    let mut batch = StatementBatch::default();
     for (function, order) in calls {
-        let checked = match statement(store, function).await {
+        let checked = match guarded_call_statement(store, function).await {
             Ok(checked) => checked,
             Err(failed) => return for_all(&failed),
         };
-        batch.push(BEGIN_WRITING);
+        batch.push(BEGIN_READ_WRITE_SQL);
         batch.push(
             &checked
                 .sql()
-                .replace("$1", &text_literal(&order.to_string())),
+                .replace("$1", &sql_text_literal(&order.to_string())),
         );
         batch.push("COMMIT");
     }
     let about = calls.first().map_or("", |(function, _)| function);
     let sending = batch.send(&mut line.connection, "call", about);
-    let Ok(Response { results, error }) =
-        tokio::time::timeout(store.options.act_within * BATCH_PATIENCE, sending).await
+    let Ok(StatementBatchResponse { results, error }) =
+        tokio::time::timeout(store.options.act_within * BATCH_TIMEOUT_FACTOR, sending).await
     else {
-        return for_all(&late(about));
+        return for_all(&call_timeout_error(about));
     };
     // A call counts only if its COMMIT was confirmed.
     let (committed, _) = results.as_chunks::<3>();
     let mut answers: Vec<_> = calls
         .iter()
         .zip(committed)
-        .map(|((function, _), [_, rows, _])| answer_in(function, rows))
+        .map(|((function, _), [_, rows, _])| parse_call_response(function, rows))
         .collect();
-    match error.map(|error| failure(&error, about)) {
+    match error.map(|error| classify_call_error(&error, about)) {
         None => {}
         // The server may have gone on with any number of the calls.
-        Some(lost @ Failed::Lost(_)) => answers.resize_with(calls.len(), || Err(lost.clone())),
+        Some(lost @ GuardedCallError::Lost(_)) => {
+            answers.resize_with(calls.len(), || Err(lost.clone()));
+        }
         Some(failed) => {
             answers.push(Err(failed));
             // If this fails, so does the next call on this connection.
@@ -205,36 +218,42 @@ async fn send_together(
     answers
 }
 
-async fn send(
+async fn send_single_call(
     connection: &mut PgConnection,
     checked: &Checked,
     order: Value,
-    transaction: Transaction,
-) -> Result<Vec<PgRow>, Failed> {
-    let not_sent = |error| Failed::Nothing(reported(&error, checked.file()));
-    let sent = |error| failure(&error, checked.file());
+    transaction: CallTransactionMode,
+) -> Result<Vec<PgRow>, GuardedCallError> {
+    let not_sent = |error| GuardedCallError::Nothing(call_error_message(&error, checked.file()));
+    let sent = |error| classify_call_error(&error, checked.file());
     match transaction {
         // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
         // implicit transaction; reading to the end of it means its commit was confirmed.
-        Transaction::Implicit => {
+        CallTransactionMode::Implicit => {
             let preparing = step(
                 "prepare",
                 checked.file(),
-                connection.prepare(vouched(checked)),
+                connection.prepare(trusted_statement_sql(checked)),
             );
             preparing.await.map_err(not_sent)?;
-            let query = sqlx::query(vouched(checked)).bind(order);
+            let query = sqlx::query(trusted_statement_sql(checked)).bind(order);
             step("call", checked.file(), query.fetch_all(connection))
                 .await
                 .map_err(sent)
         }
         // A pooler may change the server between two messages, unless a transaction holds it. The
         // database may also have another default isolation.
-        Transaction::Explicit => {
-            step("begin", checked.file(), connection.execute(BEGIN_WRITING))
-                .await
-                .map_err(not_sent)?;
-            let query = sqlx::query(vouched(checked)).persistent(false).bind(order);
+        CallTransactionMode::Explicit => {
+            step(
+                "begin",
+                checked.file(),
+                connection.execute(BEGIN_READ_WRITE_SQL),
+            )
+            .await
+            .map_err(not_sent)?;
+            let query = sqlx::query(trusted_statement_sql(checked))
+                .persistent(false)
+                .bind(order);
             let rows = step("call", checked.file(), query.fetch_all(&mut *connection)).await;
             let end = if rows.is_ok() { "COMMIT" } else { "ROLLBACK" };
             let ended = step("end", checked.file(), connection.execute(end)).await;
@@ -245,32 +264,40 @@ async fn send(
     }
 }
 
-fn failure(error: &sqlx::Error, function: &str) -> Failed {
+fn classify_call_error(error: &sqlx::Error, function: &str) -> GuardedCallError {
     match sqlstate(error).as_deref() {
-        Some("40001" | "40P01") => Failed::Conflict(
+        Some("40001" | "40P01") => GuardedCallError::Conflict(
             "Another transaction changed the same record at the same time.".to_owned(),
         ),
         Some("55P03") => {
-            Failed::Conflict("Another transaction holds a lock on the record.".to_owned())
+            GuardedCallError::Conflict("Another transaction holds a lock on the record.".to_owned())
         }
-        Some(_) if !is_lost(error) => Failed::Nothing(reported(error, function)),
-        Some(_) | None => Failed::Lost(reported(error, function)),
+        Some(_) if !is_connection_lost(error) => {
+            GuardedCallError::Nothing(call_error_message(error, function))
+        }
+        Some(_) | None => GuardedCallError::Lost(call_error_message(error, function)),
     }
 }
 
-fn reported(error: &sqlx::Error, function: &str) -> String {
-    format!("{}.", meaning(error, function))
+fn call_error_message(error: &sqlx::Error, function: &str) -> String {
+    format!("{}.", convert_sqlx_error(error, function))
 }
 
-fn answered(file: &str, row: &PgRow) -> Result<Answered, StoreError> {
-    let reader = Reader::new(file, row);
+fn parse_response_row(file: &str, row: &PgRow) -> Result<GuardedCallResponse, StoreError> {
+    let reader = ResultRowReader::new(file, row);
     let word = match reader.get::<String>("outcome")?.as_str() {
-        "done" => CallOutcome::Done,
-        "refused" => CallOutcome::Refused,
-        "conflict" => CallOutcome::Conflict,
-        other => return Err(reader.wrong("outcome", "done, refused or conflict", other)),
+        "done" => GuardedCallOutcome::Done,
+        "refused" => GuardedCallOutcome::Refused,
+        "conflict" => GuardedCallOutcome::Conflict,
+        other => {
+            return Err(reader.column_mismatch_error(
+                "outcome",
+                "done, refused or conflict",
+                other,
+            ));
+        }
     };
-    Ok(Answered {
+    Ok(GuardedCallResponse {
         word,
         why: reader.get("why")?,
         log: reader.get("log_id")?,
@@ -285,6 +312,9 @@ mod tests {
     #[test]
     fn a_connection_lost_after_sending_is_not_a_failure() {
         let error = sqlx::Error::Io(std::io::Error::other("reset"));
-        assert!(matches!(failure(&error, "do_adopt"), Failed::Lost(_)));
+        assert!(matches!(
+            classify_call_error(&error, "do_adopt"),
+            GuardedCallError::Lost(_)
+        ));
     }
 }

@@ -4,8 +4,8 @@
 use tokio::time::Instant;
 
 use crate::postgres::PgStore;
-use crate::reading::Given;
-use crate::{clock, locked};
+use crate::reading::SqlParameter;
+use crate::{lock_ignoring_poison, monotonic_now};
 use guard::log::LogEntry;
 use guard::plan::Command;
 use mapping::named_query::NamedQuery;
@@ -13,37 +13,39 @@ use monitor::store_error::StoreError;
 use payments::ids::PlanHash;
 use payments::time::Seconds;
 
-/// The number of recent audit log rows to search. Older ones are left to `unstuck audit read-back`.
-const NEWEST: i64 = 1_000;
+/// The number of recent audit log rows that are searched for an interrupted call. Older ones are left to
+/// `unstuck audit read-back`.
+const AUDIT_LOG_SEARCH_ROWS: i64 = 1_000;
 
-/// A call that lost its connection. It is identified by its plan, because the response with the id
-/// of its intent may have been lost.
+/// A guarded call that lost its connection. It is identified by its plan hash, because the response with the audit log
+/// id of its intent may have been lost.
 #[derive(Clone)]
-pub(crate) struct CutOff {
+pub(crate) struct InterruptedGuardedCall {
     plan: PlanHash,
     due: Instant,
 }
 
 impl PgStore {
-    pub(super) fn note_cut_off(&self, order: &Command) {
-        let due = clock() + self.options.act_within * 4;
-        locked(&self.cut_off).push_back(CutOff {
+    pub(super) fn record_interrupted_call(&self, order: &Command) {
+        let due = monotonic_now() + self.options.act_within * 4;
+        lock_ignoring_poison(&self.cut_off).push_back(InterruptedGuardedCall {
             plan: order.plan_hash.clone(),
             due,
         });
     }
 
     /// Verifies the oldest interrupted call, once it has had time to reach the database.
-    pub(crate) async fn close_cut_off(&self, login: &str) -> Result<(), StoreError> {
-        let Some(cut) = locked(&self.cut_off)
+    pub(crate) async fn resolve_interrupted_call(&self, login: &str) -> Result<(), StoreError> {
+        let Some(cut) = lock_ignoring_poison(&self.cut_off)
             .front()
-            .filter(|cut| cut.due <= clock())
+            .filter(|cut| cut.due <= monotonic_now())
             .cloned()
         else {
             return Ok(());
         };
-        let (log, now): (Vec<LogEntry>, _) =
-            self.ask(NamedQuery::Log, &[Given::Int(NEWEST)]).await?;
+        let (log, now): (Vec<LogEntry>, _) = self
+            .run_interactive_query(NamedQuery::Log, &[SqlParameter::Int(AUDIT_LOG_SEARCH_ROWS)])
+            .await?;
         // A newer intent of the same plan is another attempt, which may still be running.
         let old = Seconds(self.options.act_within.as_secs() * 2).before(now);
         for row in log
@@ -51,12 +53,12 @@ impl PgStore {
             .filter(|row| row.entry == "intent" && row.session_user == login && row.at < old)
         {
             if row.plan_hash.as_deref() == Some(cut.plan.as_str())
-                && self.read_back(row.id).await?.is_none()
+                && self.resolve_unknown_outcome(row.id).await?.is_none()
             {
                 return Ok(());
             }
         }
-        locked(&self.cut_off).pop_front();
+        lock_ignoring_poison(&self.cut_off).pop_front();
         Ok(())
     }
 }

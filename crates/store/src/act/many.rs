@@ -12,24 +12,28 @@ use payments::ids::LogId;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::call::{Answered, CallOutcome, Failed, call_many};
+use super::call::{
+    GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guarded_functions,
+};
 use super::{
-    Follows, IntentState, close, function_of, intent_of, outcome_of_call, ready, sentence, stored,
+    AuditIntentState, CommandWithAuditIntent, approval_function_name, close_intent_as_not_done,
+    evidence_to_json, intent_id_from_response, interpret_guarded_call_response, open_write_session,
+    refusal_reason_or_default,
 };
 use crate::postgres::PgStore;
 
 /// A look-up that is stored without an intent. It is logged as one event.
 #[derive(Serialize)]
-struct LookUp<'a> {
+struct LookupResultToStore<'a> {
     evidence: Value,
     #[serde(flatten)]
     order: &'a Command,
 }
 
 impl PgStore {
-    /// Carries out armed changes, and returns the outcomes in the same order.
-    pub async fn act_on_many(&self, all: Vec<Armed>) -> Vec<Outcome> {
-        if let Some(why) = why_not_sent(&all) {
+    /// Carries out changes that have passed the guard, and returns the outcomes in the same order.
+    pub async fn execute_guarded_changes(&self, all: Vec<Armed>) -> Vec<Outcome> {
+        if let Some(why) = batch_refusal_reason(&all) {
             return vec![
                 Outcome::Refused {
                     why: why.to_owned()
@@ -37,49 +41,62 @@ impl PgStore {
                 all.len()
             ];
         }
-        let calls = all
-            .iter()
-            .map(|armed| (format!("do_{}", armed.change().as_str()), armed.order()));
-        self.carry_out(calls.collect()).await
+        let calls = all.iter().map(|armed| {
+            (
+                format!("do_{}", armed.change().as_str()),
+                armed.database_command(),
+            )
+        });
+        self.run_audited_calls(calls.collect()).await
     }
 
     /// Makes or decides several requests for approval, and returns the outcomes in the same order.
-    pub async fn consent_to_many(&self, all: Vec<ApprovalAction>) -> Vec<Outcome> {
-        let calls = all
-            .iter()
-            .map(|one| (function_of(one).to_owned(), one.order()));
-        self.carry_out(calls.collect()).await
+    pub async fn submit_approval_actions(&self, all: Vec<ApprovalAction>) -> Vec<Outcome> {
+        let calls = all.iter().map(|one| {
+            (
+                approval_function_name(one).to_owned(),
+                one.database_command(),
+            )
+        });
+        self.run_audited_calls(calls.collect()).await
     }
 
-    /// Stores the results of look-ups. Returns for each whether it was stored, or why not.
-    pub async fn keep_many(
+    /// Stores the results of provider look-ups. Returns for each whether it was stored, or why not.
+    pub async fn store_lookup_results(
         &self,
         all: Vec<(Armed, &Evidence)>,
     ) -> Result<Vec<Result<(), String>>, StoreError> {
-        let mut line = ready(self).await?;
+        let mut line = open_write_session(self).await?;
         let calls = all.iter().map(|(armed, evidence)| {
-            let look_up = LookUp {
-                evidence: stored(evidence),
-                order: armed.order(),
+            let look_up = LookupResultToStore {
+                evidence: evidence_to_json(evidence),
+                order: armed.database_command(),
             };
             ("do_evidence".to_owned(), json!(look_up))
         });
-        let answers = call_many(self, &mut line, calls.collect()).await;
+        let answers = call_guarded_functions(self, &mut line, calls.collect()).await;
         line.close().await;
         let result = |answer| match answer {
-            Ok(Answered {
-                word: CallOutcome::Done,
+            Ok(GuardedCallResponse {
+                word: GuardedCallOutcome::Done,
                 ..
             }) => Ok(()),
-            Ok(Answered { why, .. }) => Err(sentence(why)),
-            Err(Failed::Nothing(why) | Failed::Conflict(why) | Failed::Lost(why)) => Err(why),
+            Ok(GuardedCallResponse { why, .. }) => Err(refusal_reason_or_default(why)),
+            Err(
+                GuardedCallError::Nothing(why)
+                | GuardedCallError::Conflict(why)
+                | GuardedCallError::Lost(why),
+            ) => Err(why),
         };
         Ok(answers.into_iter().map(result).collect())
     }
 
-    /// Closes intents as "not done", unless they have an outcome by now.
-    pub(crate) async fn close_intents(&self, intents: &[LogId]) -> Result<(), StoreError> {
-        let mut line = ready(self).await?;
+    /// Closes intents in the audit log as "not done", unless they have an outcome by now.
+    pub(crate) async fn close_open_audit_intents(
+        &self,
+        intents: &[LogId],
+    ) -> Result<(), StoreError> {
+        let mut line = open_write_session(self).await?;
         let reason = "checked afterwards: the change did not reach the database";
         let calls = intents.iter().map(|intent| {
             (
@@ -87,19 +104,19 @@ impl PgStore {
                 json!({ "intent": intent, "reason": reason }),
             )
         });
-        let answers = call_many(self, &mut line, calls.collect()).await;
+        let answers = call_guarded_functions(self, &mut line, calls.collect()).await;
         line.close().await;
         answers
             .into_iter()
             .try_for_each(|answer| Ok(answer.map(drop)?))
     }
 
-    /// Logs all intents, and then makes the calls whose intent was logged.
-    pub(super) async fn carry_out(&self, calls: Vec<(String, &Command)>) -> Vec<Outcome> {
+    /// Writes the intent of each guarded call to the audit log, and then makes the calls whose intent was logged.
+    pub(super) async fn run_audited_calls(&self, calls: Vec<(String, &Command)>) -> Vec<Outcome> {
         if calls.is_empty() {
             return Vec::new();
         }
-        let mut line = match ready(self).await {
+        let mut line = match open_write_session(self).await {
             Ok(line) => line,
             Err(why) => {
                 return vec![
@@ -113,18 +130,19 @@ impl PgStore {
         let intents = calls
             .iter()
             .map(|(_, order)| ("do_intent".to_owned(), json!(order)));
-        let logged = call_many(self, &mut line, intents.collect()).await;
+        let logged = call_guarded_functions(self, &mut line, intents.collect()).await;
         let mut is_lost = logged
             .iter()
-            .any(|answer| matches!(answer, Err(Failed::Lost(_))));
+            .any(|answer| matches!(answer, Err(GuardedCallError::Lost(_))));
         let mut begun = Vec::new();
         let mut changes = Vec::new();
         for ((function, order), answer) in calls.into_iter().zip(logged) {
-            let follows = intent_of(self, order, answer).map(|intent| Follows {
-                intent,
-                evidence: None,
-                order,
-            });
+            let follows =
+                intent_id_from_response(self, order, answer).map(|intent| CommandWithAuditIntent {
+                    intent,
+                    evidence: None,
+                    order,
+                });
             changes.extend(
                 follows
                     .iter()
@@ -137,10 +155,10 @@ impl PgStore {
             let why = "The connection was lost before the change was sent.";
             changes
                 .iter()
-                .map(|_| Err(Failed::Nothing(why.to_owned())))
+                .map(|_| Err(GuardedCallError::Nothing(why.to_owned())))
                 .collect()
         } else {
-            call_many(self, &mut line, changes).await
+            call_guarded_functions(self, &mut line, changes).await
         };
         let mut answers = answers.into_iter();
         let mut outcomes = Vec::with_capacity(begun.len());
@@ -148,11 +166,15 @@ impl PgStore {
         for follows in begun {
             outcomes.push(match follows {
                 Ok(follows) => {
-                    let missing = || Err(Failed::Lost("The database sent no response.".to_owned()));
+                    let missing = || {
+                        Err(GuardedCallError::Lost(
+                            "The database sent no response.".to_owned(),
+                        ))
+                    };
                     let answer = answers.next().unwrap_or_else(missing);
-                    let (outcome, state) = outcome_of_call(self, &follows, answer);
-                    is_lost |= state == IntentState::InDoubt;
-                    open.extend((state == IntentState::Open).then_some(follows));
+                    let (outcome, state) = interpret_guarded_call_response(self, &follows, answer);
+                    is_lost |= state == AuditIntentState::InDoubt;
+                    open.extend((state == AuditIntentState::Open).then_some(follows));
                     outcome
                 }
                 Err(outcome) => outcome,
@@ -160,21 +182,21 @@ impl PgStore {
         }
         if is_lost {
             for follows in &open {
-                self.note_cut_off(follows.order);
+                self.record_interrupted_call(follows.order);
             }
         } else {
             for follows in &open {
-                close(self, &mut line, follows).await;
+                close_intent_as_not_done(self, &mut line, follows).await;
             }
             line.close().await;
         }
-        self.note_write();
+        self.notify_of_write();
         outcomes
     }
 }
 
 /// Returns the reason why these changes must not be sent as one batch.
-fn why_not_sent(all: &[Armed]) -> Option<&'static str> {
+fn batch_refusal_reason(all: &[Armed]) -> Option<&'static str> {
     match all {
         // A look-up is stored as evidence, and a withdrawal is sent as an approval action.
         [only] => matches!(only.change(), Change::LookUp | Change::Withdraw { .. })

@@ -1,21 +1,23 @@
 //! Finds the role's privileges beyond SELECT and EXECUTE, and refuses changes in production if
 //! there are any.
 
-use super::Asking;
-use guard::server::revoke_from_public;
+use super::QueryTransaction;
+use guard::server::revoke_from_public_sql;
 use mapping::named_query::NamedQuery;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 
 /// The number of privileges that a message lists.
-const NAMED: usize = 3;
+const MAX_PRIVILEGES_IN_MESSAGE: usize = 3;
 
-/// Returns the extra privileges from the catalogue, or NOT KNOWN if the query fails.
-pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
+/// Returns the role's privileges beyond SELECT and EXECUTE, or NOT KNOWN if the catalogue query fails.
+pub(super) async fn read_extra_privileges(
+    asking: &mut QueryTransaction<'_>,
+) -> Answer<Vec<String>> {
     let rights = asking
-        .ask::<(String, String)>(NamedQuery::Rights, &[])
+        .run_query::<(String, String)>(NamedQuery::Rights, &[])
         .await;
-    asking.answer(rights.map(|rights| {
+    asking.query_result_to_panel_value(rights.map(|rights| {
         rights
             .iter()
             .map(|(right, on)| format!("{right} on {on}"))
@@ -26,7 +28,7 @@ pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
 /// Returns the reason why changes are refused with these privileges, or `None` if they are allowed.
 /// With extra privileges only the console's own code limits what it can do, which is not enough in
 /// production.
-pub(super) fn too_many(
+pub(super) fn extra_privileges_refusal(
     place: &Environment,
     excess: &Answer<Vec<String>>,
     operator_role: &str,
@@ -42,17 +44,17 @@ pub(super) fn too_many(
         Answer::Known { value, .. } => {
             let named = value
                 .iter()
-                .take(NAMED)
+                .take(MAX_PRIVILEGES_IN_MESSAGE)
                 .map(String::as_str)
                 .collect::<Vec<_>>()
                 .join(", ");
-            let more = match value.len().saturating_sub(NAMED) {
+            let more = match value.len().saturating_sub(MAX_PRIVILEGES_IN_MESSAGE) {
                 0 => String::new(),
                 more => format!(" and {more} more"),
             };
             let revokes: Vec<String> = value
                 .iter()
-                .filter_map(|right| revoke_from_public(right))
+                .filter_map(|right| revoke_from_public_sql(right))
                 .collect();
             let fix = if revokes.len() == value.len() {
                 format!("Have an administrator run: {}", revokes.join("; "))
@@ -95,7 +97,7 @@ mod tests {
     #[test]
     fn production_wants_to_know_and_to_find_none() {
         let of = |excess: &Answer<Vec<String>>| {
-            too_many(
+            extra_privileges_refusal(
                 &place(EnvironmentKind::Production),
                 excess,
                 "unstuck_operator",
@@ -128,10 +130,13 @@ mod tests {
             EnvironmentKind::Demo,
         ] {
             assert_eq!(
-                too_many(&place(kind), &known(&["SUPERUSER on role root"]), ""),
+                extra_privileges_refusal(&place(kind), &known(&["SUPERUSER on role root"]), ""),
                 None
             );
-            assert_eq!(too_many(&place(kind), &Answer::not_known("x"), ""), None);
+            assert_eq!(
+                extra_privileges_refusal(&place(kind), &Answer::not_known("x"), ""),
+                None
+            );
         }
     }
 }

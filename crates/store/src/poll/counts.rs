@@ -4,80 +4,84 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use monitor::snapshot::Attention;
+use monitor::snapshot::OperatorAttention;
 use monitor::store_error::StoreError;
-use payments::live::OpenPayments;
+use payments::live::NoRiskPaymentCriteria;
 use tokio::time::Instant;
 
-use super::lists::LONGEST_REUSE;
-use crate::clock;
-use crate::connect::{Asking, Bound};
+use super::lists::MAX_LIST_CACHE_AGE;
+use crate::connect::{DatabaseInspection, QueryTransaction};
+use crate::monotonic_now;
 use crate::options::StoreOptions;
-use crate::reading::{Given, Request, only};
-use crate::rows::Line;
+use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
+use crate::rows::HealthSignalCountRow;
 use mapping::named_query::NamedQuery;
 
-/// The checksum leaves out some details, such as the oldest open transaction, so the rows are
-/// counted at least this often.
-const RECOUNT_EVERY: Duration = Duration::from_secs(30);
+/// The longest interval between two counts of the health signals. It is needed because the checksum leaves out some
+/// details, such as the oldest open transaction.
+const MAX_SIGNAL_RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// A checksum is read only if counting takes less than this fraction of the time of a poll, because
-/// a poll in which it has changed needs time for both.
-const SHARE_OF_POLL: u32 = 4;
+/// The checksum of the counted rows is used only if counting takes less than the poll's timeout divided by this number,
+/// because a poll in which the checksum has changed needs time for both.
+const COUNT_TIME_BUDGET_DIVISOR: u32 = 4;
 
-/// The counts as they were last read.
+/// The counts of the health signals, such as stuck and unknown payments, as they were last read.
 #[derive(Clone)]
-pub(super) struct Counts {
-    pub lines: Arc<[Line]>,
+pub(super) struct CachedHealthSignalCounts {
+    pub lines: Arc<[HealthSignalCountRow]>,
     pub checksum: Option<String>,
-    parameters: [Given; 3],
+    parameters: [SqlParameter; 3],
     read_at: Instant,
     took: Duration,
 }
 
-pub(super) struct CountQuery {
-    parameters: [Given; 3],
-    /// The parameters of the checksum, if this poll reads one.
-    checksum: Option<[Given; 3]>,
+pub(super) struct HealthSignalCountQuery {
+    parameters: [SqlParameter; 3],
+    /// The parameters of the query for the checksum of the counted rows, if this poll runs it.
+    checksum: Option<[SqlParameter; 3]>,
 }
 
-impl CountQuery {
+impl HealthSignalCountQuery {
     pub fn new(
         options: &StoreOptions,
-        attention: Attention,
-        last: Option<&Counts>,
-        open_payments: Option<&OpenPayments>,
+        attention: OperatorAttention,
+        last: Option<&CachedHealthSignalCounts>,
+        open_payments: Option<&NoRiskPaymentCriteria>,
     ) -> Self {
         let stuck_after = options.policy.stuck_after.0;
-        let late = Given::int(stuck_after);
-        let outbox_limit = Given::int(options.policy.rules.outbox_limit_s.unwrap_or(60));
-        let nearly_late = Given::int(stuck_after.saturating_sub(LONGEST_REUSE.as_secs()));
-        let uses_checksum = attention == Attention::Unattended
-            && last.is_some_and(|last| last.took < options.poll_within / SHARE_OF_POLL);
+        let late = SqlParameter::int(stuck_after);
+        let outbox_limit = SqlParameter::int(options.policy.rules.outbox_limit_s.unwrap_or(60));
+        let nearly_late =
+            SqlParameter::int(stuck_after.saturating_sub(MAX_LIST_CACHE_AGE.as_secs()));
+        let uses_checksum = attention == OperatorAttention::Unattended
+            && last.is_some_and(|last| last.took < options.poll_within / COUNT_TIME_BUDGET_DIVISOR);
         Self {
             checksum: uses_checksum.then(|| [late.clone(), outbox_limit.clone(), nearly_late]),
-            parameters: [late, outbox_limit, Given::json(&open_payments)],
+            parameters: [late, outbox_limit, SqlParameter::json(&open_payments)],
         }
     }
 
-    /// Returns the request that is sent with the start of the transaction.
-    pub fn first_request(&self, bound: &Bound) -> Option<Request> {
+    /// Returns the checksum or count query that is sent with the start of the poll's transaction.
+    pub fn checksum_or_count_request(
+        &self,
+        bound: &DatabaseInspection,
+    ) -> Option<StatementRequest> {
         match &self.checksum {
-            Some(parameters) => bound.request(NamedQuery::Checksum, parameters),
-            None => bound.request(NamedQuery::Pulse, &self.parameters),
+            Some(parameters) => bound.named_query_request(NamedQuery::Checksum, parameters),
+            None => bound.named_query_request(NamedQuery::Pulse, &self.parameters),
         }
     }
 
-    pub async fn read(
+    pub async fn read_or_reuse_counts(
         self,
-        asking: &mut Asking<'_>,
-        last: Option<Counts>,
-    ) -> Result<Counts, StoreError> {
+        asking: &mut QueryTransaction<'_>,
+        last: Option<CachedHealthSignalCounts>,
+    ) -> Result<CachedHealthSignalCounts, StoreError> {
         let checksum = match &self.checksum {
             Some(parameters) => asking
-                .ask(NamedQuery::Checksum, parameters)
+                .run_query(NamedQuery::Checksum, parameters)
                 .await
-                .and_then(only)
+                .and_then(expect_single_row)
                 .ok(),
             None => None,
         };
@@ -85,17 +89,19 @@ impl CountQuery {
             && checksum.is_some()
             && last.checksum == checksum
             && last.parameters == self.parameters
-            && clock() < last.read_at + RECOUNT_EVERY
+            && monotonic_now() < last.read_at + MAX_SIGNAL_RECOUNT_INTERVAL
         {
             return Ok(last);
         }
         let before = asking.reading.spent;
-        let lines: Vec<Line> = asking.ask(NamedQuery::Pulse, &self.parameters).await?;
-        Ok(Counts {
+        let lines: Vec<HealthSignalCountRow> = asking
+            .run_query(NamedQuery::Pulse, &self.parameters)
+            .await?;
+        Ok(CachedHealthSignalCounts {
             lines: lines.into(),
             checksum,
             parameters: self.parameters,
-            read_at: clock(),
+            read_at: monotonic_now(),
             took: asking.reading.spent.saturating_sub(before),
         })
     }

@@ -5,64 +5,66 @@
 
 use std::sync::{LazyLock, Mutex};
 
-use super::SharedState;
-use crate::connect::{Asking, Bound};
-use crate::locked;
-use crate::reading::{Fit, Given, Request, only};
+use super::SharedPollingState;
+use crate::connect::{DatabaseInspection, QueryTransaction};
+use crate::lock_ignoring_poison;
+use crate::reading::{SqlParameter, StatementRequest, StatementSchemaMatch, expect_single_row};
 use crate::rows;
 use mapping::named_query::NamedQuery;
 use mapping::readiness;
 use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
-use payments::time::{Instant, Seconds, age, clock, format_duration};
+use payments::time::{Instant, Seconds, age, format_duration, format_time_of_day};
 
 /// The replication lag above which the data gets a warning.
-pub const MOST_REPLICA_LAG: Seconds = Seconds(10);
+pub const MAX_REPLICA_LAG: Seconds = Seconds(10);
 
-/// The database's clock has jumped if it moves by more than `JUMP` relative to ours. The warning is
-/// shown for `JUMP_REPORTED_FOR`.
-const JUMP: Seconds = Seconds(30);
-const JUMP_REPORTED_FOR: Seconds = Seconds(600);
+/// The database's clock has jumped if it moves by more than this relative to ours. The next constant sets how long the
+/// warning is shown.
+const CLOCK_JUMP_THRESHOLD: Seconds = Seconds(30);
+const CLOCK_JUMP_WARNING_DURATION: Seconds = Seconds(600);
 
-/// Payments are counted from this long before a promotion, because the service's clock may be
-/// behind the database's.
-const COUNTED_BACK: Seconds = Seconds(60);
+/// New payments are counted from this long before a standby's promotion, because the service's clock may be behind the
+/// database's.
+const STANDBY_PROMOTION_CLOCK_MARGIN: Seconds = Seconds(60);
 
-/// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
-/// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
-static SERVER: LazyLock<String> = LazyLock::new(|| {
+/// Selects the server's state. `replayed_at` does not advance while nothing is written, so it shows replication lag
+/// only when more was received than replayed, or when nothing is received at all. Every role can see the row of a
+/// running WAL receiver.
+static SERVER_STATUS_SQL: LazyLock<String> = LazyLock::new(|| {
     format!(
         "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
          pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, \
          coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) \
          AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, ({}) AS hidden",
-        readiness::hidden_tables("$1", "'{}'")
+        readiness::row_security_tables_sql("$1", "'{}'")
     )
 });
 
 /// The server's state as of the last poll.
 #[derive(Default, Clone)]
-pub(super) struct Server {
-    role: Role,
-    /// The database's clock and our steady one at the last poll of this connection.
+pub(super) struct TrackedServerState {
+    role: ReplicationRole,
+    /// The database's clock and our monotonic clock at the last poll of this connection.
     pub(super) clocks: Option<(Instant, tokio::time::Instant)>,
-    /// From when to when the database's clock jumped last.
+    /// The times from which and to which the database's clock last jumped.
     jumped: Option<(Instant, Instant)>,
-    /// When everything received was replayed, as far as a poll saw it.
+    /// The last time at which a poll saw that the standby had replayed everything it had received.
     up_to_date: Option<Instant>,
-    /// When the last poll looked, and the newest change it saw replayed.
+    /// The time of the last poll, and the time of the newest replayed change that it saw.
     last: Option<(Instant, Option<Instant>)>,
 }
 
-/// What the server was at the last poll.
+/// The replication role of the server at the last poll.
 #[derive(Default, Clone, Copy)]
-enum Role {
+enum ReplicationRole {
     #[default]
     NotSeen,
     Standby,
     Primary,
-    /// The server was a standby, and no payment was made on it since it was promoted at about this time.
-    /// `copied`: how many young ones it had at the next poll. The first may not see all that was replayed.
+    /// The server was a standby, and no payment was made on it since it was promoted at about this time. `copied` is
+    /// the number of recent payments that it had at the next poll, because the first poll may not see everything that
+    /// was replayed.
     Promoted {
         at: Instant,
         copied: Option<i64>,
@@ -85,7 +87,7 @@ impl DataWarnings {
     }
 }
 
-struct Look {
+struct ServerStatusRow {
     now: Instant,
     standby: bool,
     up_to_date: bool,
@@ -94,52 +96,60 @@ struct Look {
     hidden: Option<String>,
 }
 
-rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
+rows! { ServerStatusRow { now, standby, up_to_date, replayed_at, hidden } }
 
 /// Returns the request for the server's state.
-pub(crate) fn request(bound: &Bound) -> Request {
-    Request::own(&SERVER, &[Given::Texts(bound.profile.tables.clone())])
+pub(crate) fn server_status_request(bound: &DatabaseInspection) -> StatementRequest {
+    StatementRequest::catalogue_query(
+        &SERVER_STATUS_SQL,
+        &[SqlParameter::Texts(bound.profile.tables.clone())],
+    )
 }
 
 /// Queries the server's state. A failure of that query is a data warning too.
-pub(super) async fn read(
-    shared_state: &Mutex<SharedState>,
-    asking: &mut Asking<'_>,
+pub(super) async fn read_data_warnings(
+    shared_state: &Mutex<SharedPollingState>,
+    asking: &mut QueryTransaction<'_>,
 ) -> DataWarnings {
-    notice_jump(&mut locked(shared_state), asking.reading.now);
-    let role = locked(shared_state).server.role;
-    if let Role::Promoted { at, .. } = role
+    detect_clock_jump(&mut lock_ignoring_poison(shared_state), asking.reading.now);
+    let role = lock_ignoring_poison(shared_state).server.role;
+    if let ReplicationRole::Promoted { at, .. } = role
         && let Ok(made) = asking
-            .ask(NamedQuery::Made, &[Given::At(COUNTED_BACK.before(at))])
+            .run_query(
+                NamedQuery::Made,
+                &[SqlParameter::At(STANDBY_PROMOTION_CLOCK_MARGIN.before(at))],
+            )
             .await
-            .and_then(only)
+            .and_then(expect_single_row)
     {
-        locked(shared_state).server.role = role.with_payments(made);
+        lock_ignoring_poison(shared_state).server.role = role.advance_after_promotion(made);
     }
-    if matches!(role, Role::Primary) && asking.bound.was_standby() {
+    if matches!(role, ReplicationRole::Primary) && asking.bound.was_standby() {
         // Inspect the database again, so that actions become available.
-        asking.reading.fit = Fit::InDoubt;
+        asking.reading.fit = StatementSchemaMatch::InDoubt;
     }
-    ask(shared_state, asking, |seen| {
-        locked(shared_state).server.judge(seen)
+    fetch_and_check_server_status(shared_state, asking, |seen| {
+        lock_ignoring_poison(shared_state)
+            .server
+            .update_and_collect_warnings(seen)
     })
     .await
 }
 
-/// Returns the warnings that apply to rows read between two polls, without changing the stored
-/// state.
-pub(crate) async fn about_rows(
-    shared_state: &Mutex<SharedState>,
-    asking: &mut Asking<'_>,
+/// Returns the data warnings, such as replication lag, that apply to rows read between two polls. It does not change
+/// the stored server state.
+pub(crate) async fn data_warnings_between_polls(
+    shared_state: &Mutex<SharedPollingState>,
+    asking: &mut QueryTransaction<'_>,
 ) -> Vec<String> {
-    let judge = |seen: &Look| {
-        Server {
+    let judge = |seen: &ServerStatusRow| {
+        TrackedServerState {
             jumped: None,
-            ..locked(shared_state).server.clone()
+            ..lock_ignoring_poison(shared_state).server.clone()
         }
-        .judge(seen)
+        .update_and_collect_warnings(seen)
     };
-    ask(shared_state, asking, judge)
+    fetch_and_check_server_status(shared_state, asking, judge)
         .await
         .warnings
         .into_iter()
@@ -147,19 +157,30 @@ pub(crate) async fn about_rows(
         .collect()
 }
 
-async fn ask(
-    shared_state: &Mutex<SharedState>,
-    asking: &mut Asking<'_>,
-    judge: impl Fn(&Look) -> DataWarnings,
+async fn fetch_and_check_server_status(
+    shared_state: &Mutex<SharedPollingState>,
+    asking: &mut QueryTransaction<'_>,
+    judge: impl Fn(&ServerStatusRow) -> DataWarnings,
 ) -> DataWarnings {
-    let request = request(asking.bound);
-    let mut seen = asking.reading.fetch::<Look>(&request).await.and_then(only);
+    let request = server_status_request(asking.bound);
+    let mut seen = asking
+        .reading
+        .fetch::<ServerStatusRow>(&request)
+        .await
+        .and_then(expect_single_row);
     if matches!(&seen, Ok(one) if one.standby && !one.up_to_date)
-        && locked(shared_state).server.up_to_date.is_none()
+        && lock_ignoring_poison(shared_state)
+            .server
+            .up_to_date
+            .is_none()
     {
         // WAL is replayed a moment after it is received, so a single reading cannot distinguish
         // that from replication lag.
-        seen = asking.reading.fetch::<Look>(&request).await.and_then(only);
+        seen = asking
+            .reading
+            .fetch::<ServerStatusRow>(&request)
+            .await
+            .and_then(expect_single_row);
     }
     match seen {
         Ok(seen) => judge(&seen),
@@ -172,23 +193,24 @@ async fn ask(
     }
 }
 
-/// Windows and rates go by the database's clock: after a jump they would skip rows, so they begin again.
-fn notice_jump(shared_state: &mut SharedState, now: Instant) {
+/// Detects a jump of the database's clock. Rule windows and request rates follow that clock and would skip rows after a
+/// jump, so they are restarted.
+fn detect_clock_jump(shared_state: &mut SharedPollingState, now: Instant) {
     let expected = shared_state
         .server
         .clocks
         .map(|(theirs, ours)| Seconds(ours.elapsed().as_secs()).after(theirs));
-    if let Some(expected) =
-        expected.filter(|expected| age(*expected, now).max(age(now, *expected)) > JUMP)
+    if let Some(expected) = expected
+        .filter(|expected| age(*expected, now).max(age(now, *expected)) > CLOCK_JUMP_THRESHOLD)
     {
-        shared_state.begin_again();
+        shared_state.reset_server_caches();
         shared_state.server.jumped = Some((expected, now));
     }
-    shared_state.server.clocks = Some((now, crate::clock()));
+    shared_state.server.clocks = Some((now, crate::monotonic_now()));
 }
 
-impl Role {
-    fn with_payments(self, made: i64) -> Self {
+impl ReplicationRole {
+    fn advance_after_promotion(self, made: i64) -> Self {
         match self {
             Self::Promoted { at, copied: None } => Self::Promoted {
                 at,
@@ -203,34 +225,34 @@ impl Role {
     }
 }
 
-impl Server {
-    fn judge(&mut self, look: &Look) -> DataWarnings {
+impl TrackedServerState {
+    fn update_and_collect_warnings(&mut self, look: &ServerStatusRow) -> DataWarnings {
         self.role = match (self.role, look.standby) {
-            (_, true) => Role::Standby,
-            (Role::Standby, false) => Role::Promoted {
+            (_, true) => ReplicationRole::Standby,
+            (ReplicationRole::Standby, false) => ReplicationRole::Promoted {
                 at: look.now,
                 copied: None,
             },
-            (Role::NotSeen, false) => Role::Primary,
-            (known @ (Role::Primary | Role::Promoted { .. }), false) => known,
+            (ReplicationRole::NotSeen, false) => ReplicationRole::Primary,
+            (known @ (ReplicationRole::Primary | ReplicationRole::Promoted { .. }), false) => known,
         };
         let mut found = DataWarnings::default();
         match self.role {
-            Role::Standby => self.delay(look, &mut found),
-            Role::Promoted { at, .. } => found.add(
+            ReplicationRole::Standby => self.check_replication_lag(look, &mut found),
+            ReplicationRole::Promoted { at, .. } => found.add(
                 format!(
                     "Whether your service writes to this server is NOT KNOWN: this standby \
                      was promoted at {}.",
-                    clock(at)
+                    format_time_of_day(at)
                 ),
                 "This warning ends when new payments arrive in this database. If none do, \
                  find out where the service writes.",
             ),
-            Role::NotSeen | Role::Primary => {}
+            ReplicationRole::NotSeen | ReplicationRole::Primary => {}
         }
         if let Some((from, to)) = self
             .jumped
-            .filter(|(_, to)| look.now < JUMP_REPORTED_FOR.after(*to))
+            .filter(|(_, to)| look.now < CLOCK_JUMP_WARNING_DURATION.after(*to))
         {
             let way = if to < from {
                 "back"
@@ -258,14 +280,14 @@ impl Server {
         found
     }
 
-    fn delay(&mut self, look: &Look, found: &mut DataWarnings) {
+    fn check_replication_lag(&mut self, look: &ServerStatusRow, found: &mut DataWarnings) {
         // A change that was replayed after the last poll but made long before it shows replication
         // lag.
         let before = self.last.replace((look.now, look.replayed_at));
         let slow = before
             .zip(look.replayed_at)
             .is_some_and(|((polled, newest), replayed)| {
-                Some(replayed) > newest && age(replayed, polled) > MOST_REPLICA_LAG
+                Some(replayed) > newest && age(replayed, polled) > MAX_REPLICA_LAG
             });
         if look.up_to_date && !slow {
             self.up_to_date = Some(look.now);
@@ -280,12 +302,12 @@ impl Server {
             return found.add(what.to_owned(), next);
         };
         found.behind = age(known, look.now);
-        if found.behind > MOST_REPLICA_LAG {
+        if found.behind > MAX_REPLICA_LAG {
             let what = format!(
                 "Changes in the last {} are NOT KNOWN: this standby shows the primary's data \
                  as of {}.",
                 format_duration(found.behind),
-                clock(known)
+                format_time_of_day(known)
             );
             found.add(what, next);
         }
@@ -303,8 +325,8 @@ mod tests {
     }
 
     /// A standby that replayed its last change at second 0.
-    fn standby(now: i64, up_to_date: bool) -> Look {
-        Look {
+    fn standby(now: i64, up_to_date: bool) -> ServerStatusRow {
+        ServerStatusRow {
             now: at(now),
             standby: true,
             up_to_date,
@@ -315,56 +337,71 @@ mod tests {
 
     #[test]
     fn a_standby_is_behind_by_what_it_did_not_replay_and_not_by_silence() {
-        let mut server = Server::default();
-        let quiet = server.judge(&standby(3_600, true));
+        let mut server = TrackedServerState::default();
+        let quiet = server.update_and_collect_warnings(&standby(3_600, true));
         assert_eq!(
             (quiet.behind, quiet.warnings.len()),
             (Seconds(0), 0),
             "nothing was written for an hour"
         );
-        let just = server.judge(&standby(3_602, false));
+        let just = server.update_and_collect_warnings(&standby(3_602, false));
         assert_eq!((just.behind, just.warnings.len()), (Seconds(2), 0));
-        let late = server.judge(&standby(3_631, false));
+        let late = server.update_and_collect_warnings(&standby(3_631, false));
         assert_eq!((late.behind, late.warnings.len()), (Seconds(31), 1));
-        let slow = Look {
+        let slow = ServerStatusRow {
             replayed_at: Some(at(3_640)),
             ..standby(3_680, true)
         };
-        assert_eq!(server.judge(&standby(3_670, true)).behind, Seconds(0));
         assert_eq!(
-            server.judge(&slow).behind,
+            server
+                .update_and_collect_warnings(&standby(3_670, true))
+                .behind,
+            Seconds(0)
+        );
+        assert_eq!(
+            server.update_and_collect_warnings(&slow).behind,
             Seconds(40),
             "all that came was replayed, and it came late"
         );
         // A console that was just opened has only the server's word.
         assert_eq!(
-            Server::default().judge(&standby(31, false)).behind,
+            TrackedServerState::default()
+                .update_and_collect_warnings(&standby(31, false))
+                .behind,
             Seconds(31)
         );
     }
 
     #[test]
     fn a_promotion_is_reported_until_a_payment_is_made_there() {
-        let primary = |now: i64| Look {
+        let primary = |now: i64| ServerStatusRow {
             standby: false,
             ..standby(now, false)
         };
-        let mut server = Server::default();
+        let mut server = TrackedServerState::default();
         assert!(
-            server.judge(&primary(1)).warnings.is_empty(),
+            server
+                .update_and_collect_warnings(&primary(1))
+                .warnings
+                .is_empty(),
             "it always was one, as far as we know"
         );
-        server.judge(&standby(2, true));
-        server.judge(&primary(3));
+        server.update_and_collect_warnings(&standby(2, true));
+        server.update_and_collect_warnings(&primary(3));
         for now in [5, 30, 4_000] {
-            server.role = server.role.with_payments(7);
+            server.role = server.role.advance_after_promotion(7);
             assert!(
-                server.judge(&primary(now)).warnings[0]
+                server.update_and_collect_warnings(&primary(now)).warnings[0]
                     .what
                     .contains("promoted at")
             );
         }
-        server.role = server.role.with_payments(8);
-        assert!(server.judge(&primary(4_002)).warnings.is_empty());
+        server.role = server.role.advance_after_promotion(8);
+        assert!(
+            server
+                .update_and_collect_warnings(&primary(4_002))
+                .warnings
+                .is_empty()
+        );
     }
 }

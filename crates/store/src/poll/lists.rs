@@ -9,36 +9,38 @@ use std::time::Duration;
 
 use monitor::snapshot::{Signal, SignalCount};
 use payments::answer::Answer;
-use payments::live::OpenPayments;
+use payments::live::NoRiskPaymentCriteria;
 use payments::record::Record;
 use tokio::time::Instant;
 
-use crate::clock;
-use crate::connect::{Asking, Bound};
+use crate::connect::{DatabaseInspection, QueryTransaction};
+use crate::monotonic_now;
 use crate::options::StoreOptions;
-use crate::reading::{Given, Request};
+use crate::reading::{SqlParameter, StatementRequest};
 use mapping::named_query::NamedQuery;
 
-/// The interval between two reads while the counts stay the same. Costly lists wait up to three
-/// times as long.
-const SAME_LISTS: Duration = Duration::from_secs(10);
+/// The interval between two reads of the stuck and unknown lists while the health signal counts stay the same. Costly
+/// lists wait up to three times as long.
+const UNCHANGED_LIST_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The interval between two reads while the checksum of the counted rows stays the same too.
-pub(super) const LONGEST_REUSE: Duration = Duration::from_mins(3);
+/// The interval between two reads of the stuck and unknown lists while both the health signal counts and the checksum
+/// of the counted rows stay the same.
+pub(super) const MAX_LIST_CACHE_AGE: Duration = Duration::from_mins(3);
 
-/// Lists beyond the first page are not read again for this many times their query time, even if a
+/// Record lists longer than one page are not read again for this many times their query time, even if a health signal
 /// count changes.
-const LONG_LISTS_REST: u32 = 50;
+const LONG_LIST_REFRESH_DELAY_FACTOR: u32 = 50;
 
-/// The lists may take this fraction of the time of a poll.
-pub(super) const SHARE_OF_POLL: u32 = 3;
+/// Reading the stuck and unknown lists may take the poll's timeout divided by this number.
+pub(super) const LIST_TIME_BUDGET_DIVISOR: u32 = 3;
 
-/// The lists as they were last read.
+/// The lists of stuck and unknown records as they were last read.
 #[derive(Clone)]
-pub(super) struct Lists {
+pub(super) struct CachedRecordLists {
     pub stuck: Arc<Answer<Vec<Record>>>,
     pub unknown: Arc<Answer<Vec<Record>>>,
-    /// The time of the next read if the counts stay the same, and the earliest if they change.
+    /// When the record lists are next read if the health signal counts stay the same. `earliest` applies if the counts
+    /// change.
     due: Option<Instant>,
     earliest: Instant,
     page: i64,
@@ -49,20 +51,20 @@ pub(super) struct Lists {
     read_at: Instant,
 }
 
-impl Lists {
+impl CachedRecordLists {
     /// Makes the next poll read the lists again.
     pub fn expire(&mut self) {
         self.due = None;
     }
 
-    /// Whether these lists can be used instead of running the query. A change of a list nearly
-    /// always changes a count too.
-    pub fn answers(&self, query: &ListQuery, later: Duration) -> bool {
-        let now = clock();
+    /// Whether these cached record lists can be used instead of running the query. A change of a list nearly always
+    /// changes a health signal count too.
+    pub fn is_reusable_for(&self, query: &RecordListQuery, later: Duration) -> bool {
+        let now = monotonic_now();
         let is_unchanged = !query.signals.is_empty() && self.signals == query.signals;
         let is_confirmed = query.checksum.is_some()
             && self.checksum == query.checksum
-            && now < self.read_at + LONGEST_REUSE;
+            && now < self.read_at + MAX_LIST_CACHE_AGE;
         self.page == query.page
             && self
                 .due
@@ -71,73 +73,92 @@ impl Lists {
     }
 }
 
-pub(super) struct ListQuery {
+pub(super) struct RecordListQuery {
     page: i64,
     pages: RangeInclusive<i64>,
     allowed: Duration,
     signals: Vec<SignalCount>,
     checksum: Option<String>,
-    stuck: [Given; 2],
-    unknown: [Given; 3],
+    stuck: [SqlParameter; 2],
+    unknown: [SqlParameter; 3],
 }
 
-impl ListQuery {
+impl RecordListQuery {
     pub fn new(
         options: &StoreOptions,
         pages: RangeInclusive<i64>,
-        last: Option<&Lists>,
+        last: Option<&CachedRecordLists>,
         pulse: &Answer<Vec<SignalCount>>,
         checksum: Option<String>,
-        open_payments: Option<&OpenPayments>,
+        open_payments: Option<&NoRiskPaymentCriteria>,
     ) -> Self {
         let wanted = last.map_or(0, |last| last.next_page);
         let page = wanted.min(*pages.end()).max(*pages.start());
-        let late = Given::int(options.policy.stuck_after.0);
+        let late = SqlParameter::int(options.policy.stuck_after.0);
         // The oldest transaction changes constantly, so it is left out.
         let signals = pulse.value().into_iter().flatten();
         let signals = signals.filter(|one| one.signal != Signal::Xmin);
         Self {
             page,
             pages,
-            allowed: options.poll_within / SHARE_OF_POLL,
+            allowed: options.poll_within / LIST_TIME_BUDGET_DIVISOR,
             signals: signals.cloned().collect(),
             checksum,
-            stuck: [late.clone(), Given::Int(page)],
-            unknown: [Given::Int(page), late, Given::json(&open_payments)],
+            stuck: [late.clone(), SqlParameter::Int(page)],
+            unknown: [
+                SqlParameter::Int(page),
+                late,
+                SqlParameter::json(&open_payments),
+            ],
         }
     }
 
-    pub fn requests(&self, bound: &Bound) -> impl Iterator<Item = Request> {
-        let stuck = bound.request(NamedQuery::Stuck, &self.stuck);
+    pub fn statement_requests(
+        &self,
+        bound: &DatabaseInspection,
+    ) -> impl Iterator<Item = StatementRequest> {
+        let stuck = bound.named_query_request(NamedQuery::Stuck, &self.stuck);
         stuck
             .into_iter()
-            .chain(bound.request(NamedQuery::Unknown, &self.unknown))
+            .chain(bound.named_query_request(NamedQuery::Unknown, &self.unknown))
     }
 
-    pub async fn read(self, asking: &mut Asking<'_>) -> Lists {
+    pub async fn read_stuck_and_unknown(
+        self,
+        asking: &mut QueryTransaction<'_>,
+    ) -> CachedRecordLists {
         let before = asking.reading.spent;
-        let stuck: Answer<Vec<Record>> = asking.panel(NamedQuery::Stuck, &self.stuck).await;
-        let unknown: Answer<Vec<Record>> = asking.panel(NamedQuery::Unknown, &self.unknown).await;
+        let stuck: Answer<Vec<Record>> =
+            asking.run_panel_query(NamedQuery::Stuck, &self.stuck).await;
+        let unknown: Answer<Vec<Record>> = asking
+            .run_panel_query(NamedQuery::Unknown, &self.unknown)
+            .await;
         let took = asking.reading.spent.saturating_sub(before);
         let longest = [&stuck, &unknown].map(|list| list.value().map_or(0, Vec::len));
         let longest = i64::try_from(longest[0].max(longest[1])).unwrap_or(i64::MAX);
-        let has_failed = stuck.unanswered().or(unknown.unanswered()).is_some();
+        let has_failed = stuck
+            .not_known_reason()
+            .or(unknown.not_known_reason())
+            .is_some();
         let next_page = if has_failed {
             *self.pages.start()
         } else if longest >= self.page {
-            grown(self.page, took, self.allowed)
+            scaled_page_size(self.page, took, self.allowed)
         } else {
             self.page
         };
-        let now = clock();
-        let rest = took.saturating_mul(1_000).clamp(SAME_LISTS, SAME_LISTS * 3);
+        let now = monotonic_now();
+        let rest = took.saturating_mul(1_000).clamp(
+            UNCHANGED_LIST_REFRESH_INTERVAL,
+            UNCHANGED_LIST_REFRESH_INTERVAL * 3,
+        );
         let is_long = longest > *self.pages.start();
-        Lists {
+        CachedRecordLists {
             stuck: stuck.into(),
             unknown: unknown.into(),
             due: (!has_failed).then(|| now + rest),
             earliest: if is_long {
-                now + took * LONG_LISTS_REST
+                now + took * LONG_LIST_REFRESH_DELAY_FACTOR
             } else {
                 now
             },
@@ -151,7 +172,7 @@ impl ListQuery {
 }
 
 /// Returns the number of rows that can be read in `allowed`, if `page` rows took `took`.
-pub(super) fn grown(page: i64, took: Duration, allowed: Duration) -> i64 {
+pub(super) fn scaled_page_size(page: i64, took: Duration, allowed: Duration) -> i64 {
     let factor = allowed.as_micros() / took.as_micros().max(1);
     page.saturating_mul(i64::try_from(factor).unwrap_or(i64::MAX).max(1))
 }
@@ -163,7 +184,7 @@ mod tests {
     #[test]
     fn a_list_grows_as_far_as_its_time_allows() {
         let page = |millis| {
-            grown(
+            scaled_page_size(
                 200,
                 Duration::from_millis(millis),
                 Duration::from_millis(500),

@@ -8,60 +8,60 @@
 use chrono::DateTime;
 use std::sync::Mutex;
 
-use super::{Asking, SharedState};
-use crate::connect::Bound;
-use crate::locked;
-use crate::reading::{Given, Request, only};
-use crate::rows::RatesLine;
+use super::{QueryTransaction, SharedPollingState};
+use crate::connect::DatabaseInspection;
+use crate::lock_ignoring_poison;
+use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
+use crate::rows::RequestsPerMinuteRow;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::rates::Rates;
+use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
 
-/// How many requests are read at once.
-pub(crate) const SLICE: i64 = 20_000;
+/// The number of rows of the service's HTTP requests that one query reads.
+pub(crate) const REQUEST_ROWS_PER_QUERY: i64 = 20_000;
 
-/// How many slices one poll reads at most.
-const SLICES: u32 = 3;
+/// The maximum number of queries for HTTP request rows that one poll runs.
+const MAX_RATE_QUERIES_PER_POLL: u32 = 3;
 
-/// How far back the tail starts, and the back-fill.
-pub(crate) const TAIL: Seconds = Seconds(120);
-const HOUR: Seconds = Seconds(3_600);
+/// How far back the first poll starts counting requests. The back-fill starts an hour back.
+pub(crate) const INITIAL_REQUEST_RATE_LOOKBACK: Seconds = Seconds(120);
+const BACK_FILL_LOOKBACK: Seconds = Seconds(3_600);
 
-/// What is known of the last hour.
+/// The request counts of the last hour, and how far they have been read.
 #[derive(Default)]
-pub(crate) struct RatesCache {
-    rates: Rates,
-    tail: Option<Tail>,
-    back_fill: BackFill,
+pub(crate) struct RequestRateCache {
+    rates: ResponseCountsPerMinute,
+    tail: Option<NewestRequestsCursor>,
+    back_fill: RequestRateBackFillProgress,
 }
 
-/// The tail: next id, and the first minute it owns.
+/// The position of the polls in the newest requests: the next id to read, and the first minute that they count.
 #[derive(Clone, Copy)]
-struct Tail {
+struct NewestRequestsCursor {
     after: i64,
     from: Instant,
 }
 
-/// The hour before the tail.
+/// The progress of the back-fill, which counts the HTTP requests of the hour before the polls began.
 #[derive(Clone, Copy, Default)]
-enum BackFill {
+enum RequestRateBackFillProgress {
     #[default]
     NotBegun,
-    /// Next id, and the first minute that will be whole.
+    /// The back-fill is under way. It has the next id to read, and the first minute that will be complete.
     At { after: i64, from: Instant },
-    /// All of it was read, or nobody can tell.
+    /// The whole hour of HTTP requests was read, or it cannot be read.
     Done,
 }
 
-impl RatesCache {
-    fn begin(&mut self, after: i64, since: Instant) {
-        let from = next_minute(since);
-        self.tail = Some(Tail { after, from });
+impl RequestRateCache {
+    fn start_newest_requests_cursor(&mut self, after: i64, since: Instant) {
+        let from = start_of_next_minute(since);
+        self.tail = Some(NewestRequestsCursor { after, from });
         self.rates.known_since = Some(from);
     }
 
-    fn add(&mut self, lines: &[RatesLine], now: Instant) {
+    fn add_newest_counts(&mut self, lines: &[RequestsPerMinuteRow], now: Instant) {
         let Some(tail) = self.tail.as_mut() else {
             return;
         };
@@ -73,8 +73,10 @@ impl RatesCache {
         }
     }
 
-    fn fill(&mut self, lines: &[RatesLine], now: Instant) {
-        let (Some(tail), BackFill::At { after, from }) = (self.tail, self.back_fill) else {
+    fn add_back_filled_counts(&mut self, lines: &[RequestsPerMinuteRow], now: Instant) {
+        let (Some(tail), RequestRateBackFillProgress::At { after, from }) =
+            (self.tail, self.back_fill)
+        else {
             return;
         };
         let mut reached = lines.is_empty();
@@ -88,97 +90,129 @@ impl RatesCache {
             next = next.max(line.next_id);
         }
         if reached || next == after {
-            self.back_fill = BackFill::Done;
+            self.back_fill = RequestRateBackFillProgress::Done;
             self.rates.known_since = Some(from);
         } else {
-            self.back_fill = BackFill::At { after: next, from };
+            self.back_fill = RequestRateBackFillProgress::At { after: next, from };
         }
     }
 }
 
-/// Returns the first request that [`tail`] will make.
-pub(crate) fn next_request(
-    bound: &Bound,
-    shared_state: &Mutex<SharedState>,
+/// Returns the first query that [`read_newest_request_counts`] will run.
+pub(crate) fn next_request_rate_query(
+    bound: &DatabaseInspection,
+    shared_state: &Mutex<SharedPollingState>,
     back: Seconds,
-) -> Option<Request> {
-    match locked(shared_state).rates.tail {
-        Some(tail) => bound.request(
+) -> Option<StatementRequest> {
+    match lock_ignoring_poison(shared_state).rates.tail {
+        Some(tail) => bound.named_query_request(
             NamedQuery::Rates,
-            &[Given::Int(tail.after), Given::Int(SLICE)],
+            &[
+                SqlParameter::Int(tail.after),
+                SqlParameter::Int(REQUEST_ROWS_PER_QUERY),
+            ],
         ),
-        None => bound.request(NamedQuery::RatesStart, &[Given::int(back.0 / 60)]),
+        None => {
+            bound.named_query_request(NamedQuery::RatesStart, &[SqlParameter::int(back.0 / 60)])
+        }
     }
 }
 
-/// Reads what came since the last poll. The first poll begins `back` before now.
-pub(crate) async fn tail(
-    asking: &mut Asking<'_>,
-    shared_state: &Mutex<SharedState>,
+/// Reads the requests that arrived since the last poll. The first poll begins `back` before now.
+pub(crate) async fn read_newest_request_counts(
+    asking: &mut QueryTransaction<'_>,
+    shared_state: &Mutex<SharedPollingState>,
     back: Seconds,
-) -> Result<Rates, StoreError> {
+) -> Result<ResponseCountsPerMinute, StoreError> {
     let now = asking.reading.now;
-    if locked(shared_state).rates.tail.is_none() {
-        let after = start(asking, back).await?;
-        locked(shared_state).rates.begin(after, back.before(now));
+    if lock_ignoring_poison(shared_state).rates.tail.is_none() {
+        let after = read_starting_request_id(asking, back).await?;
+        lock_ignoring_poison(shared_state)
+            .rates
+            .start_newest_requests_cursor(after, back.before(now));
     }
-    for _ in 0..SLICES {
-        let after = locked(shared_state).rates.tail.map_or(0, |tail| tail.after);
-        let given = [Given::Int(after), Given::Int(SLICE)];
-        let lines: Vec<RatesLine> = asking.ask(NamedQuery::Rates, &given).await?;
-        locked(shared_state).rates.add(&lines, now);
+    for _ in 0..MAX_RATE_QUERIES_PER_POLL {
+        let after = lock_ignoring_poison(shared_state)
+            .rates
+            .tail
+            .map_or(0, |tail| tail.after);
+        let given = [
+            SqlParameter::Int(after),
+            SqlParameter::Int(REQUEST_ROWS_PER_QUERY),
+        ];
+        let lines: Vec<RequestsPerMinuteRow> = asking.run_query(NamedQuery::Rates, &given).await?;
+        lock_ignoring_poison(shared_state)
+            .rates
+            .add_newest_counts(&lines, now);
         let read: u64 = lines.iter().map(|line| line.counts.requests).sum();
-        let is_at_end = i64::try_from(read).unwrap_or(i64::MAX) < SLICE;
+        let is_at_end = i64::try_from(read).unwrap_or(i64::MAX) < REQUEST_ROWS_PER_QUERY;
         let newest = lines.last().map(|line| line.minute);
-        locked(shared_state).rates.rates.read_until = newest.filter(|_| !is_at_end);
+        lock_ignoring_poison(shared_state).rates.rates.read_until = newest.filter(|_| !is_at_end);
         if is_at_end {
             break;
         }
     }
-    Ok(locked(shared_state).rates.rates.clone())
+    Ok(lock_ignoring_poison(shared_state).rates.rates.clone())
 }
 
-async fn start(asking: &mut Asking<'_>, back: Seconds) -> Result<i64, StoreError> {
-    only(
+async fn read_starting_request_id(
+    asking: &mut QueryTransaction<'_>,
+    back: Seconds,
+) -> Result<i64, StoreError> {
+    expect_single_row(
         asking
-            .ask(NamedQuery::RatesStart, &[Given::int(back.0 / 60)])
+            .run_query(NamedQuery::RatesStart, &[SqlParameter::int(back.0 / 60)])
             .await?,
     )
 }
 
-/// Reads one slice of the hour before the tail.
-pub(crate) async fn back_fill(
-    asking: &mut Asking<'_>,
-    shared_state: &Mutex<SharedState>,
+/// Reads one batch of the HTTP requests of the hour before the polls began.
+pub(crate) async fn back_fill_request_count_batch(
+    asking: &mut QueryTransaction<'_>,
+    shared_state: &Mutex<SharedPollingState>,
 ) -> Result<(), StoreError> {
     let now = asking.reading.now;
-    let known = locked(shared_state).rates.back_fill;
+    let known = lock_ignoring_poison(shared_state).rates.back_fill;
     let after = match known {
-        BackFill::At { after, .. } => after,
-        BackFill::NotBegun | BackFill::Done => {
-            let (after, from) = (start(asking, HOUR).await?, next_minute(HOUR.before(now)));
-            locked(shared_state).rates.back_fill = BackFill::At { after, from };
+        RequestRateBackFillProgress::At { after, .. } => after,
+        RequestRateBackFillProgress::NotBegun | RequestRateBackFillProgress::Done => {
+            let (after, from) = (
+                read_starting_request_id(asking, BACK_FILL_LOOKBACK).await?,
+                start_of_next_minute(BACK_FILL_LOOKBACK.before(now)),
+            );
+            lock_ignoring_poison(shared_state).rates.back_fill =
+                RequestRateBackFillProgress::At { after, from };
             after
         }
     };
-    let given = [Given::Int(after), Given::Int(SLICE)];
-    let lines: Vec<RatesLine> = asking.ask(NamedQuery::Rates, &given).await?;
-    locked(shared_state).rates.fill(&lines, now);
+    let given = [
+        SqlParameter::Int(after),
+        SqlParameter::Int(REQUEST_ROWS_PER_QUERY),
+    ];
+    let lines: Vec<RequestsPerMinuteRow> = asking.run_query(NamedQuery::Rates, &given).await?;
+    lock_ignoring_poison(shared_state)
+        .rates
+        .add_back_filled_counts(&lines, now);
     Ok(())
 }
 
-/// Whether the hour before the tail is still to be read.
-pub(crate) fn wants_back_fill(shared_state: &SharedState) -> bool {
-    shared_state.rates.tail.is_some() && !matches!(shared_state.rates.back_fill, BackFill::Done)
+/// Whether the HTTP requests of the hour before the polls began are still to be counted.
+pub(crate) fn needs_request_rate_back_fill(shared_state: &SharedPollingState) -> bool {
+    shared_state.rates.tail.is_some()
+        && !matches!(
+            shared_state.rates.back_fill,
+            RequestRateBackFillProgress::Done
+        )
 }
 
-/// Gives the back-fill up: the profile cannot answer. The minutes before the tail stay not known.
-pub(crate) fn give_up_back_fill(shared_state: &mut SharedState) {
-    shared_state.rates.back_fill = BackFill::Done;
+/// Stops the back-fill of request rates, because its query cannot run on this database. The rates of the minutes before
+/// the polls began stay not known.
+pub(crate) fn abandon_request_rate_back_fill(shared_state: &mut SharedPollingState) {
+    shared_state.rates.back_fill = RequestRateBackFillProgress::Done;
 }
 
 /// The start of the first full minute after `instant`.
-fn next_minute(instant: Instant) -> Instant {
+fn start_of_next_minute(instant: Instant) -> Instant {
     let minute = instant.timestamp().div_euclid(60).saturating_add(1);
     DateTime::from_timestamp(minute.saturating_mul(60), 0).unwrap_or(instant)
 }
@@ -186,25 +220,25 @@ fn next_minute(instant: Instant) -> Instant {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use payments::rates::Minute;
+    use payments::rates::ResponseCounts;
 
     fn at(minute: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + minute * 60, 0).unwrap()
     }
 
-    fn line(minute: i64, requests: u64, next_id: i64) -> RatesLine {
-        RatesLine {
+    fn line(minute: i64, requests: u64, next_id: i64) -> RequestsPerMinuteRow {
+        RequestsPerMinuteRow {
             minute: at(minute),
-            counts: Minute {
+            counts: ResponseCounts {
                 requests,
                 ok: requests,
-                ..Minute::default()
+                ..ResponseCounts::default()
             },
             next_id,
         }
     }
 
-    fn totals(cache: &RatesCache) -> Vec<u64> {
+    fn totals(cache: &RequestRateCache) -> Vec<u64> {
         cache
             .rates
             .iter()
@@ -215,41 +249,41 @@ mod tests {
     #[test]
     fn tail_and_back_fill_share_the_hour_without_counting_twice() {
         let now = at(60);
-        let mut cache = RatesCache::default();
-        cache.begin(1_000, TAIL.before(now));
+        let mut cache = RequestRateCache::default();
+        cache.start_newest_requests_cursor(1_000, INITIAL_REQUEST_RATE_LOOKBACK.before(now));
         assert_eq!(cache.rates.known_since, Some(at(59)));
         // The tail starts in the middle of minute 58, which is not its own.
-        cache.add(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
-        cache.add(&[line(59, 1, 1_020), line(60, 2, 1_020)], now);
+        cache.add_newest_counts(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
+        cache.add_newest_counts(&[line(59, 1, 1_020), line(60, 2, 1_020)], now);
         assert_eq!(totals(&cache), [6, 2]);
-        cache.back_fill = BackFill::At {
+        cache.back_fill = RequestRateBackFillProgress::At {
             after: 10,
             from: at(1),
         };
-        cache.fill(&[line(57, 3, 500)], now);
-        cache.fill(&[line(58, 9, 1_012), line(59, 5, 1_012)], now);
+        cache.add_back_filled_counts(&[line(57, 3, 500)], now);
+        cache.add_back_filled_counts(&[line(58, 9, 1_012), line(59, 5, 1_012)], now);
         assert_eq!(totals(&cache), [3, 9, 6, 2]);
         assert_eq!(cache.rates.known_since, Some(at(1)));
-        assert!(matches!(cache.back_fill, BackFill::Done));
+        assert!(matches!(cache.back_fill, RequestRateBackFillProgress::Done));
     }
 
     #[test]
     fn a_back_fill_that_finds_nothing_is_done() {
-        let mut cache = RatesCache::default();
-        cache.begin(0, TAIL.before(at(60)));
-        cache.back_fill = BackFill::At {
+        let mut cache = RequestRateCache::default();
+        cache.start_newest_requests_cursor(0, INITIAL_REQUEST_RATE_LOOKBACK.before(at(60)));
+        cache.back_fill = RequestRateBackFillProgress::At {
             after: 0,
             from: at(1),
         };
-        cache.fill(&[], at(60));
+        cache.add_back_filled_counts(&[], at(60));
         assert_eq!(cache.rates.known_since, Some(at(1)));
     }
 
     #[test]
     fn the_watermark_never_goes_back() {
-        let mut cache = RatesCache::default();
-        cache.begin(1_000, TAIL.before(at(60)));
-        cache.add(&[line(60, 1, 900)], at(60));
+        let mut cache = RequestRateCache::default();
+        cache.start_newest_requests_cursor(1_000, INITIAL_REQUEST_RATE_LOOKBACK.before(at(60)));
+        cache.add_newest_counts(&[line(60, 1, 900)], at(60));
         assert_eq!(cache.tail.map(|tail| tail.after), Some(1_000));
     }
 }

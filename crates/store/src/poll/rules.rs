@@ -12,72 +12,77 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::{Asking, SharedState};
-use crate::locked;
+use super::{QueryTransaction, SharedPollingState};
+use crate::lock_ignoring_poison;
 use crate::options::StoreOptions;
-use crate::reading::{Given, Reading, Request, Then};
-use entry::Entry;
-pub(crate) use entry::{Slice, Stretch};
-use mapping::profile::{Coverage, RuleFile};
-use monitor::snapshot::Attention;
+use crate::reading::{
+    ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
+};
+use entry::RuleCheckState;
+pub(crate) use entry::{OlderRowsCheckRange, RowChangeTimeRange};
+use mapping::profile::{PreparedRule, RuleRowCoverage};
+use monitor::snapshot::OperatorAttention;
 use monitor::store_error::StoreError;
-use payments::policy::RulePolicy;
-use payments::rule::{Breach, Rule, RuleReport, RuleState};
+use payments::policy::RuleParameters;
+use payments::rule::{Rule, RuleReport, RuleState, RuleViolation};
 use payments::time::{Instant, Seconds};
 
-/// How far back the very first window reads. Slices read the rest.
-const FIRST_WINDOW: Seconds = Seconds(60);
+/// How far back the first poll checks a rule. Background work checks the older rows in slices.
+const FIRST_RULE_CHECK_LOOKBACK: Seconds = Seconds(60);
 
 /// After startup every rule is checked at least this often, for this long. A user who opens the
 /// console during an incident then need not wait for a rule that normally runs once a minute.
-const EAGER_CADENCE: Seconds = Seconds(10);
-const EAGER_FOR: Seconds = Seconds(90);
+const STARTUP_CHECK_INTERVAL: Seconds = Seconds(10);
+const STARTUP_PHASE_DURATION: Seconds = Seconds(90);
 
-/// A window check pauses 10 s for each millisecond that it took, up to this limit, so that a
-/// violation is on screen within a minute.
-const LONGEST_REST: Seconds = Seconds(40);
+/// After a rule is checked on the newest rows, it pauses 10 s for each millisecond that the check took, up to this
+/// limit, so that a violation is on screen within a minute.
+const MAX_RULE_CHECK_PAUSE: Seconds = Seconds(40);
 
-/// A row is committed a moment after the time it carries, so each window begins inside the last.
-const OVERLAP: Seconds = Seconds(3);
+/// Each checked time window overlaps the previous one by this much, because a row is committed a moment after its
+/// timestamp.
+const CHECK_WINDOW_OVERLAP: Seconds = Seconds(3);
 
 /// While nobody uses the console, checking old rows a second time is followed by a rest that is this
 /// many times as long. That is 0.03 % of one core.
-const REPEAT_REST: u32 = 3_000;
+const RECHECK_PAUSE_FACTOR: u32 = 3_000;
 
-/// The rest that may be owed before repeated checks pause. A small database never owes this much.
-const REPEAT_CREDIT: Duration = Duration::from_mins(15);
+/// Repeated rule checks of old rows stop while they have accumulated this much pause time that has not yet passed. A
+/// small database never accumulates this much.
+const MAX_ACCUMULATED_RECHECK_PAUSE: Duration = Duration::from_mins(15);
 
-const PROOF: &str = include_str!("rules/proof.sql");
+const FIND_UNIQUE_INDEX_SQL: &str = include_str!("rules/proof.sql");
 
-/// What is known about every rule, by id.
+/// The check progress and the violations of every rule, by rule id.
 #[derive(Default)]
-pub(crate) struct RuleCache {
-    entries: BTreeMap<String, Entry>,
-    /// The first window of this connection, and the time that slices go by: both by the database's clock.
+pub(crate) struct RuleCheckTracker {
+    entries: BTreeMap<String, RuleCheckState>,
+    /// The time at which this connection first checked the rules on the newest rows. Like `now`, which schedules the
+    /// checks of older rows, it is by the database's clock.
     began: Option<Instant>,
     now: Instant,
     /// The time spent checking older rows on this connection.
     pub(crate) spent: Duration,
-    attention: Attention,
-    /// The rest that is still owed for repeated checks of old rows.
+    attention: OperatorAttention,
+    /// The pause time that repeated checks of old rows have accumulated and that has not yet passed.
     owed_rest: Duration,
 }
 
-impl RuleCache {
-    /// What is known about every rule, those included that this schema cannot be judged by.
-    pub(crate) fn reports(
+impl RuleCheckTracker {
+    /// Returns a report for every rule, including the rules that cannot be checked on this schema.
+    pub(crate) fn rule_reports(
         &self,
-        rules: &[RuleFile],
+        rules: &[PreparedRule],
         off: &[(Rule, String)],
-        policy: &RulePolicy,
+        policy: &RuleParameters,
     ) -> Vec<RuleReport> {
         let judged = rules.iter().map(|file| {
-            let state = match unanswerable(file, policy) {
+            let state = match why_rule_cannot_run(file, policy) {
                 Some(why) => RuleState::NotKnown { why },
                 None => self
                     .entries
                     .get(&file.rule.id)
-                    .map_or_else(|| Entry::default().state(), Entry::state),
+                    .map_or_else(|| RuleCheckState::default().state(), RuleCheckState::state),
             };
             RuleReport {
                 rule: file.rule.clone(),
@@ -102,62 +107,66 @@ impl RuleCache {
         reports
     }
 
-    /// Returns the next range of older rows to check. Rules take turns, so that a slow one does not
-    /// delay the others. A rule that lacks a policy value had no window, and so gets no slice.
-    pub(crate) fn next_slice<'a>(
+    /// Returns the next rule and time range of older rows to check. Rules take turns, so that a slow one does not delay
+    /// the others. A rule that lacks a policy value was not checked on the newest rows, and so gets no range.
+    pub(crate) fn next_older_rows_check<'a>(
         &self,
-        rules: &'a [RuleFile],
+        rules: &'a [PreparedRule],
         options: &StoreOptions,
-    ) -> Option<(&'a RuleFile, Slice)> {
-        let may_repeat = self.owed_rest < REPEAT_CREDIT;
+    ) -> Option<(&'a PreparedRule, OlderRowsCheckRange)> {
+        let may_repeat = self.owed_rest < MAX_ACCUMULATED_RECHECK_PAUSE;
         rules
             .iter()
-            .filter(|file| file.unfit.is_none() && file.coverage == Coverage::Window)
+            .filter(|file| file.unfit.is_none() && file.coverage == RuleRowCoverage::Window)
             .filter_map(|file| {
                 let entry = self
                     .entries
                     .get(&file.rule.id)
-                    .filter(|entry| may_repeat || !entry.is_repeating())?;
+                    .filter(|entry| may_repeat || !entry.has_checked_all_rows())?;
                 Some((
-                    entry.place(),
+                    entry.queue_position(),
                     file,
-                    entry.next_slice(options.audit_every, self.now)?,
+                    entry.next_older_rows_range(options.audit_every, self.now)?,
                 ))
             })
             .min_by_key(|(turns, _, _)| *turns)
             .map(|(_, file, slice)| (file, slice))
     }
 
-    /// Counts the time of a slice against the budget for repeated checks.
-    pub(crate) fn count_slice(&mut self, file: &RuleFile, took: Duration) {
-        if self.attention != Attention::Close && self.entry(file).is_repeating() {
+    /// Counts the time that a rule check of older rows took against the budget for repeated checks.
+    pub(crate) fn record_recheck_time(&mut self, file: &PreparedRule, took: Duration) {
+        if self.attention != OperatorAttention::Close
+            && self.rule_state_mut(file).has_checked_all_rows()
+        {
             self.owed_rest = self
                 .owed_rest
-                .saturating_add(took.saturating_mul(REPEAT_REST));
+                .saturating_add(took.saturating_mul(RECHECK_PAUSE_FACTOR));
         }
     }
 
-    pub(crate) fn entry(&mut self, file: &RuleFile) -> &mut Entry {
+    pub(crate) fn rule_state_mut(&mut self, file: &PreparedRule) -> &mut RuleCheckState {
         self.entries.entry(file.rule.id.clone()).or_default()
     }
 
     /// Restarts all checks after a lost connection, because the database may be a different one.
     /// Known violations are kept until they are checked again.
-    pub(super) fn begin_again(&mut self) {
+    pub(super) fn restart_all_checks(&mut self) {
         (self.began, self.spent) = (None, Duration::ZERO);
-        self.entries.values_mut().for_each(Entry::begin_again);
+        self.entries
+            .values_mut()
+            .for_each(RuleCheckState::restart_checks);
     }
 
-    /// Moves the time that slices go by. That of a distant database moves in steps, so that one sitting takes all that
-    /// is due.
-    fn tick(&mut self, attention: Attention, now: Instant) {
+    /// Advances the time that schedules the checks of older rows. For a database that is not on the screen it advances
+    /// in steps, so that one batch takes all checks that are due.
+    fn advance_schedule_clock(&mut self, attention: OperatorAttention, now: Instant) {
         self.attention = attention;
-        if attention == Attention::Close {
+        if attention == OperatorAttention::Close {
             self.owed_rest = Duration::ZERO;
         }
         if self.began.is_none()
-            || attention != Attention::Distant
-            || LONGEST_REST.after(self.now) <= now
+            || attention != OperatorAttention::Distant
+            || MAX_RULE_CHECK_PAUSE.after(self.now) <= now
         {
             let passed = now
                 .signed_duration_since(self.now)
@@ -169,7 +178,12 @@ impl RuleCache {
         self.began.get_or_insert(now);
     }
 
-    fn due(&self, file: &RuleFile, attention: Attention, now: Instant) -> bool {
+    fn is_check_due(
+        &self,
+        file: &PreparedRule,
+        attention: OperatorAttention,
+        now: Instant,
+    ) -> bool {
         let Some((tried, rest)) = self
             .entries
             .get(&file.rule.id)
@@ -178,11 +192,13 @@ impl RuleCache {
             return true;
         };
         let cadence = match attention {
-            Attention::Distant => LONGEST_REST.max(file.rule.cadence),
-            Attention::Close | Attention::Unattended => {
-                let eager = self.began.is_none_or(|began| now < EAGER_FOR.after(began));
+            OperatorAttention::Distant => MAX_RULE_CHECK_PAUSE.max(file.rule.cadence),
+            OperatorAttention::Close | OperatorAttention::Unattended => {
+                let eager = self
+                    .began
+                    .is_none_or(|began| now < STARTUP_PHASE_DURATION.after(began));
                 if eager {
-                    file.rule.cadence.min(EAGER_CADENCE)
+                    file.rule.cadence.min(STARTUP_CHECK_INTERVAL)
                 } else {
                     file.rule.cadence.max(rest)
                 }
@@ -191,18 +207,22 @@ impl RuleCache {
         cadence.after(tried) <= now
     }
 
-    /// The rows that no window has read yet, less those too young to be judged.
-    fn window(&self, id: &str, until: Instant) -> Stretch {
+    /// Returns the time range of the rows that no poll has checked yet, without the rows that are too recent to be
+    /// checked.
+    fn next_check_window(&self, id: &str, until: Instant) -> RowChangeTimeRange {
         let read = self.entries.get(id).and_then(|entry| entry.read_to);
-        Stretch {
-            since: read.map_or(FIRST_WINDOW.before(until), |read| OVERLAP.before(read)),
+        RowChangeTimeRange {
+            since: read.map_or(FIRST_RULE_CHECK_LOOKBACK.before(until), |read| {
+                CHECK_WINDOW_OVERLAP.before(read)
+            }),
             until,
         }
     }
 }
 
-/// Why a rule cannot be judged at all: its file does not fit, or the policy lacks what it needs.
-fn unanswerable(file: &RuleFile, policy: &RulePolicy) -> Option<String> {
+/// Returns the reason why a rule cannot be checked at all: its file does not match the tables, or the policy lacks a
+/// value that it needs.
+fn why_rule_cannot_run(file: &PreparedRule, policy: &RuleParameters) -> Option<String> {
     if let Some(off) = &file.unfit {
         return Some(off.to_string());
     }
@@ -226,72 +246,97 @@ fn unanswerable(file: &RuleFile, policy: &RulePolicy) -> Option<String> {
 }
 
 /// Checks one rule against the rows changed in a time range.
-pub(crate) async fn ask(
-    file: &RuleFile,
-    stretch: Stretch,
-    policy: &RulePolicy,
-    reading: &mut Reading,
-) -> Result<Vec<Breach>, StoreError> {
-    reading.fetch(&request(file, stretch, policy)).await
+pub(crate) async fn fetch_rule_violations(
+    file: &PreparedRule,
+    stretch: RowChangeTimeRange,
+    policy: &RuleParameters,
+    reading: &mut ReadOnlyConnection,
+) -> Result<Vec<RuleViolation>, StoreError> {
+    reading
+        .fetch(&rule_check_request(file, stretch, policy))
+        .await
 }
 
-fn request(file: &RuleFile, stretch: Stretch, policy: &RulePolicy) -> Request {
+fn rule_check_request(
+    file: &PreparedRule,
+    stretch: RowChangeTimeRange,
+    policy: &RuleParameters,
+) -> StatementRequest {
     let given = [
-        Given::At(stretch.since),
-        Given::At(stretch.until),
-        Given::json(policy),
+        SqlParameter::At(stretch.since),
+        SqlParameter::At(stretch.until),
+        SqlParameter::json(policy),
     ];
-    Request::rows(&file.checked, &given)
+    StatementRequest::fetch_rows(&file.checked, &given)
 }
 
-/// Returns the request for the unique index that would prove a rule.
-fn proof_request(file: &RuleFile) -> Option<Request> {
+/// Returns the query that looks for a unique index which enforces a rule.
+fn enforcing_index_query(file: &PreparedRule) -> Option<StatementRequest> {
     let proof = file.proof.clone()?;
     let given = [
-        Given::Text(proof.table),
-        Given::Texts(proof.columns),
-        Given::Text(proof.only),
+        SqlParameter::Text(proof.table),
+        SqlParameter::Texts(proof.columns),
+        SqlParameter::Text(proof.only),
     ];
-    Some(Request::own(PROOF, &given))
+    Some(StatementRequest::catalogue_query(
+        FIND_UNIQUE_INDEX_SQL,
+        &given,
+    ))
 }
 
-/// The index that proves a rule, if there is one.
-async fn proven(file: &RuleFile, reading: &mut Reading) -> Option<String> {
-    reading.fetch(&proof_request(file)?).await.ok()?.pop()
+/// Returns the name of the unique index that enforces a rule, if there is one.
+async fn find_index_enforcing_rule(
+    file: &PreparedRule,
+    reading: &mut ReadOnlyConnection,
+) -> Option<String> {
+    reading
+        .fetch(&enforcing_index_query(file)?)
+        .await
+        .ok()?
+        .pop()
 }
 
 /// Checks the rules that are due against the newest rows. It is the last part of a poll.
-pub(crate) async fn windows(
-    policy: &RulePolicy,
-    asking: &mut Asking<'_>,
-    shared_state: &Mutex<SharedState>,
+pub(crate) async fn check_rules_on_newest_rows(
+    policy: &RuleParameters,
+    asking: &mut QueryTransaction<'_>,
+    shared_state: &Mutex<SharedPollingState>,
 ) {
     let now = asking.reading.now;
     let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
-    let due: Vec<(&RuleFile, Stretch)> = {
-        let SharedState {
+    let due: Vec<(&PreparedRule, RowChangeTimeRange)> = {
+        let SharedPollingState {
             rules: cache,
             attention,
             ..
-        } = &mut *locked(shared_state);
-        cache.tick(*attention, now);
+        } = &mut *lock_ignoring_poison(shared_state);
+        cache.advance_schedule_clock(*attention, now);
         let rules = asking.bound.profile.rules.iter();
         rules
-            .filter(|file| unanswerable(file, policy).is_none() && cache.due(file, *attention, now))
-            .map(|file| (file, cache.window(&file.rule.id, until)))
+            .filter(|file| {
+                why_rule_cannot_run(file, policy).is_none()
+                    && cache.is_check_due(file, *attention, now)
+            })
+            .map(|file| (file, cache.next_check_window(&file.rule.id, until)))
             .collect()
     };
-    let proofs: Vec<Request> = due
+    let proofs: Vec<StatementRequest> = due
         .iter()
-        .filter_map(|(file, _)| proof_request(file))
+        .filter_map(|(file, _)| enforcing_index_query(file))
         .collect();
-    asking.prefetch(proofs, Then::Continue).await;
+    asking
+        .prefetch(proofs, TransactionAfterPrefetch::Continue)
+        .await;
     let mut checks = Vec::new();
     let mut requests = Vec::new();
     for (file, stretch) in due {
         let before = asking.reading.spent;
-        let index = proven(file, asking.reading).await;
-        requests.extend(index.is_none().then(|| request(file, stretch, policy)));
+        let index = find_index_enforcing_rule(file, asking.reading).await;
+        requests.extend(
+            index
+                .is_none()
+                .then(|| rule_check_request(file, stretch, policy)),
+        );
         checks.push((
             file,
             stretch,
@@ -299,24 +344,26 @@ pub(crate) async fn windows(
             asking.reading.spent.saturating_sub(before),
         ));
     }
-    asking.prefetch(requests, Then::Commit).await;
+    asking
+        .prefetch(requests, TransactionAfterPrefetch::Commit)
+        .await;
     for (file, stretch, index, proof_took) in checks {
         let before = asking.reading.spent;
         let found = match index {
             Some(_) => Ok(Vec::new()),
-            None => ask(file, stretch, policy, asking.reading).await,
+            None => fetch_rule_violations(file, stretch, policy, asking.reading).await,
         };
         let took = proof_took + asking.reading.spent.saturating_sub(before);
-        let mut shared_state = locked(shared_state);
-        let entry = shared_state.rules.entry(file);
+        let mut shared_state = lock_ignoring_poison(shared_state);
+        let entry = shared_state.rules.rule_state_mut(file);
         let rest = found
             .as_ref()
             .map_or(0, |_| took.saturating_mul(10_000).as_secs());
-        entry.tried = Some((now, Seconds(rest).min(LONGEST_REST)));
+        entry.tried = Some((now, Seconds(rest).min(MAX_RULE_CHECK_PAUSE)));
         let found = found.map_err(|why| why.to_string());
         match file.coverage {
-            Coverage::Window => entry.window(stretch, found, now),
-            Coverage::AllRows => entry.all_rows(stretch.until, found, now),
+            RuleRowCoverage::Window => entry.record_newest_rows_result(stretch, found, now),
+            RuleRowCoverage::AllRows => entry.record_full_check_result(stretch.until, found, now),
         }
         entry.index = index;
     }
@@ -325,22 +372,27 @@ pub(crate) async fn windows(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use Attention::{Close, Distant};
+    use OperatorAttention::{Close, Distant};
     use chrono::DateTime;
-    use mapping::profile::{Installed, Profile};
+    use mapping::profile::{QueryProfile, SchemaInstallLevel};
     use sqlx::postgres::PgConnectOptions;
 
     fn at(second: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + second, 0).unwrap()
     }
 
-    fn reference() -> Vec<RuleFile> {
-        Profile::of(&mapping::built_in::schema(), Installed::Current).rules
+    fn reference() -> Vec<PreparedRule> {
+        QueryProfile::for_schema(
+            &mapping::built_in::reference_schema(),
+            SchemaInstallLevel::Current,
+        )
+        .rules
     }
 
     #[test]
     fn a_missing_policy_value_is_not_known_and_named() {
-        let reports = RuleCache::default().reports(&reference(), &[], &RulePolicy::default());
+        let reports =
+            RuleCheckTracker::default().rule_reports(&reference(), &[], &RuleParameters::default());
         let i5 = reports
             .iter()
             .find(|report| report.rule.id == "I5")
@@ -358,31 +410,33 @@ mod tests {
         let rules = reference();
         let slow = rules
             .iter()
-            .find(|file| file.rule.cadence > EAGER_CADENCE)
+            .find(|file| file.rule.cadence > STARTUP_CHECK_INTERVAL)
             .unwrap();
-        let mut cache = RuleCache {
+        let mut cache = RuleCheckTracker {
             began: Some(at(0)),
-            ..RuleCache::default()
+            ..RuleCheckTracker::default()
         };
-        cache.entry(slow).tried = Some((at(5), Seconds(0)));
-        assert!(!cache.due(slow, Close, at(14)) && cache.due(slow, Close, at(15)));
+        cache.rule_state_mut(slow).tried = Some((at(5), Seconds(0)));
         assert!(
-            !cache.due(slow, Distant, at(44)),
+            !cache.is_check_due(slow, Close, at(14)) && cache.is_check_due(slow, Close, at(15))
+        );
+        assert!(
+            !cache.is_check_due(slow, Distant, at(44)),
             "but not of a database that nobody looks at"
         );
-        cache.entry(slow).tried = Some((at(95), Seconds(0)));
+        cache.rule_state_mut(slow).tried = Some((at(95), Seconds(0)));
         assert!(
-            !cache.due(slow, Close, at(110))
-                && cache.due(slow, Close, slow.rule.cadence.after(at(95)))
+            !cache.is_check_due(slow, Close, at(110))
+                && cache.is_check_due(slow, Close, slow.rule.cadence.after(at(95)))
         );
         // After a loss it may be another database, and somebody looks because of it.
-        cache.begin_again();
-        assert!(cache.due(slow, Close, at(110)));
+        cache.restart_all_checks();
+        assert!(cache.is_check_due(slow, Close, at(110)));
     }
 
     #[test]
     fn the_past_of_a_distant_database_comes_due_in_steps() {
-        let mut cache = RuleCache::default();
+        let mut cache = RuleCheckTracker::default();
         let ticks = [
             (Distant, 0),
             (Distant, 39),
@@ -391,12 +445,12 @@ mod tests {
             (Close, 52),
         ]
         .map(|(attention, now)| {
-            cache.tick(attention, at(now));
+            cache.advance_schedule_clock(attention, at(now));
             cache.now
         });
         assert_eq!(ticks, [0, 0, 40, 40, 52].map(at));
-        cache.begin_again();
-        cache.tick(Distant, at(-900));
+        cache.restart_all_checks();
+        cache.advance_schedule_clock(Distant, at(-900));
         assert_eq!(cache.now, at(-900), "after a jump of the clock");
     }
 
@@ -404,26 +458,31 @@ mod tests {
     fn an_idle_console_rations_repeated_checks_but_not_the_first_pass() {
         let rules: Vec<_> = reference().into_iter().take(1).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
-        let mut cache = RuleCache::default();
-        let first = cache.window(&rules[0].rule.id, at(0));
-        cache.entry(&rules[0]).window(first, Ok(Vec::new()), at(0));
+        let mut cache = RuleCheckTracker::default();
+        let first = cache.next_check_window(&rules[0].rule.id, at(0));
+        cache
+            .rule_state_mut(&rules[0])
+            .record_newest_rows_result(first, Ok(Vec::new()), at(0));
         let mut slices_at = |attention, second| {
             let took = Duration::from_millis(20);
             let mut slices = 0;
-            cache.tick(attention, at(second));
-            while let Some((file, slice)) = cache.next_slice(&rules, &options) {
-                cache.count_slice(file, took);
-                cache
-                    .entry(file)
-                    .sliced(slice, Ok(Vec::new()), at(second), took);
+            cache.advance_schedule_clock(attention, at(second));
+            while let Some((file, slice)) = cache.next_older_rows_check(&rules, &options) {
+                cache.record_recheck_time(file, took);
+                cache.rule_state_mut(file).record_older_rows_result(
+                    slice,
+                    Ok(Vec::new()),
+                    at(second),
+                    took,
+                );
                 slices += 1;
             }
             slices
         };
-        let pass = slices_at(Attention::Unattended, 0);
+        let pass = slices_at(OperatorAttention::Unattended, 0);
         assert!(pass > 30, "{pass}");
-        assert_eq!(slices_at(Attention::Unattended, 600), 15);
-        assert_eq!(slices_at(Attention::Unattended, 660), 1);
+        assert_eq!(slices_at(OperatorAttention::Unattended, 600), 15);
+        assert_eq!(slices_at(OperatorAttention::Unattended, 660), 1);
         assert_eq!(slices_at(Close, 661), pass - 16);
     }
 
@@ -431,27 +490,30 @@ mod tests {
     fn rules_take_turns_until_each_has_passed_everything() {
         let rules: Vec<_> = reference().into_iter().take(2).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
-        let mut cache = RuleCache {
+        let mut cache = RuleCheckTracker {
             now: at(0),
-            ..RuleCache::default()
+            ..RuleCheckTracker::default()
         };
         assert!(
-            cache.next_slice(&rules, &options).is_none(),
+            cache.next_older_rows_check(&rules, &options).is_none(),
             "windows come first"
         );
         for file in &rules {
-            let stretch = cache.window(&file.rule.id, at(0));
+            let stretch = cache.next_check_window(&file.rule.id, at(0));
             cache
                 .entries
                 .entry(file.rule.id.clone())
                 .or_default()
-                .window(stretch, Ok(Vec::new()), at(0));
+                .record_newest_rows_result(stretch, Ok(Vec::new()), at(0));
         }
         let mut asked = Vec::new();
-        while let Some((file, slice)) = cache.next_slice(&rules, &options) {
-            cache
-                .entry(file)
-                .sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
+        while let Some((file, slice)) = cache.next_older_rows_check(&rules, &options) {
+            cache.rule_state_mut(file).record_older_rows_result(
+                slice,
+                Ok(Vec::new()),
+                at(0),
+                Duration::from_millis(1),
+            );
             asked.push(&file.rule.id);
         }
         assert!(
@@ -463,8 +525,8 @@ mod tests {
             "{asked:?}"
         );
         cache.now = at(599);
-        assert!(cache.next_slice(&rules, &options).is_none());
+        assert!(cache.next_older_rows_check(&rules, &options).is_none());
         cache.now = at(600);
-        assert!(cache.next_slice(&rules, &options).is_some());
+        assert!(cache.next_older_rows_check(&rules, &options).is_some());
     }
 }

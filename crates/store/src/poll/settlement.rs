@@ -6,42 +6,43 @@ use monitor::store_error::StoreError;
 use payments::settlement::{Break, Reconciliation};
 use tokio::time::Instant;
 
-use super::lists::{SHARE_OF_POLL, grown};
-use crate::clock;
-use crate::connect::Asking;
+use super::lists::{LIST_TIME_BUDGET_DIVISOR, scaled_page_size};
+use crate::connect::QueryTransaction;
+use crate::monotonic_now;
 use crate::options::StoreOptions;
-use crate::reading::Given;
+use crate::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 
-/// A list of more than one page is reused for this long, unless its first page or a report changes.
-const CACHE_LIFETIME: Duration = Duration::from_mins(1);
+/// A list of settlement discrepancies that is longer than one page is reused for this long, unless its first page or a
+/// report changes.
+const SETTLEMENT_BREAK_CACHE_TTL: Duration = Duration::from_mins(1);
 
-/// A result with more than one page of breaks.
-pub(super) struct CachedBreaks {
+/// A cached reconciliation result with more than one page of settlement discrepancies (breaks).
+pub(super) struct CachedSettlementBreaks {
     value: Reconciliation,
     read_at: Instant,
 }
 
-/// Reads the reports and the first page of breaks. If that page is full, it then reads as many
-/// breaks as the database can deliver within a part of the poll's time.
-pub(super) async fn read(
-    asking: &mut Asking<'_>,
+/// Reads the settlement reports and the first page of their discrepancies (breaks). If that page is full, it then reads
+/// as many breaks as the database can deliver within a part of the poll's time.
+pub(super) async fn read_settlement_reconciliation(
+    asking: &mut QueryTransaction<'_>,
     options: &StoreOptions,
-    last: &mut Option<CachedBreaks>,
+    last: &mut Option<CachedSettlementBreaks>,
 ) -> Result<Reconciliation, StoreError> {
     let recent = last
         .take()
-        .filter(|last| clock() < last.read_at + CACHE_LIFETIME);
-    let page = [Given::Int(options.page)];
-    let reports = asking.ask(NamedQuery::Reports, &page).await?;
+        .filter(|last| monotonic_now() < last.read_at + SETTLEMENT_BREAK_CACHE_TTL);
+    let page = [SqlParameter::Int(options.page)];
+    let reports = asking.run_query(NamedQuery::Reports, &page).await?;
     if reports.is_empty() {
         return Ok(Reconciliation::default());
     }
     let before = asking.reading.spent;
-    let breaks = asking.ask(NamedQuery::Breaks, &page).await?;
+    let breaks = asking.run_query(NamedQuery::Breaks, &page).await?;
     let took = asking.reading.spent.saturating_sub(before);
     let mut value = Reconciliation {
-        is_truncated: reaches(&breaks, options.page),
+        is_truncated: reaches_row_limit(&breaks, options.page),
         reports,
         breaks,
     };
@@ -54,19 +55,24 @@ pub(super) async fn read(
     {
         return Ok(last.insert(recent).value.clone());
     }
-    let allowed = options.poll_within / SHARE_OF_POLL;
-    let limit = grown(options.page, took, allowed).min(options.longest_page);
+    let allowed = options.poll_within / LIST_TIME_BUDGET_DIVISOR;
+    let limit = scaled_page_size(options.page, took, allowed).min(options.longest_page);
     // If the longer read fails, the first page is still a true lower bound.
     if limit > options.page
-        && let Ok(breaks) = asking.ask(NamedQuery::Breaks, &[Given::Int(limit)]).await
+        && let Ok(breaks) = asking
+            .run_query(NamedQuery::Breaks, &[SqlParameter::Int(limit)])
+            .await
     {
-        value.is_truncated = reaches(&breaks, limit);
+        value.is_truncated = reaches_row_limit(&breaks, limit);
         value.breaks = breaks;
     }
-    let read_at = clock();
-    Ok(last.insert(CachedBreaks { value, read_at }).value.clone())
+    let read_at = monotonic_now();
+    Ok(last
+        .insert(CachedSettlementBreaks { value, read_at })
+        .value
+        .clone())
 }
 
-fn reaches(breaks: &[Break], limit: i64) -> bool {
+fn reaches_row_limit(breaks: &[Break], limit: i64) -> bool {
     usize::try_from(limit).is_ok_and(|limit| breaks.len() >= limit)
 }

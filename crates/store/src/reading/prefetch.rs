@@ -7,118 +7,134 @@ use monitor::store_error::StoreError;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 
-use super::request::{Ahead, Request, Then};
-use super::script::{Part, Script};
-use super::{Reading, Transaction, left};
-use crate::batch::Response;
-use crate::error::is_lost;
+use super::request::{PrefetchRequests, StatementRequest, TransactionAfterPrefetch};
+use super::script::{BatchStatementKind, RequestBatchBuilder};
+use super::{ReadOnlyConnection, ReadTransactionState, time_until_deadline};
+use crate::batch::StatementBatchResponse;
+use crate::error::is_connection_lost;
 
-/// The result of a request that was sent ahead.
-pub(super) struct Fetched {
-    pub request: Request,
+/// The result of a statement that was sent before its rows were needed.
+pub(super) struct PrefetchedResult {
+    pub request: StatementRequest,
     pub rows: Result<Vec<PgRow>, StoreError>,
-    /// The time that the server spent on it.
+    /// The time that the server spent on the prefetched statement.
     pub took: Duration,
 }
 
-/// The progress of a message that failed.
+/// How far the server got through a batch of statements before it failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Reached {
+enum BatchFailurePoint {
     /// The server refused the message as a whole, as it does for a syntax error in any statement.
     Nothing,
-    /// The failure came before the first request.
+    /// The batch failed while starting its transaction, before the first requested statement.
     Start,
     Request,
 }
 
-impl Reading {
+impl ReadOnlyConnection {
     /// Sends requests together. Asking for one of them afterwards costs no round trip.
     ///
     /// This is only an optimisation: a request that could not be sent here is sent when it is asked
     /// for. Behind a transaction pooler, which cannot keep prepared statements, none is sent ahead.
-    pub(crate) async fn prefetch(&mut self, Ahead { requests, then }: Ahead) {
-        if !self.keeps_statements() {
+    pub(crate) async fn prefetch(&mut self, PrefetchRequests { requests, then }: PrefetchRequests) {
+        if !self.keeps_prepared_statements() {
             return;
         }
-        let is_batchable = |request: &Request| request.checked.is_batchable();
+        let is_batchable = |request: &StatementRequest| request.checked.is_batchable();
         let then = if requests.iter().all(is_batchable) {
             then
         } else {
-            Then::Continue
+            TransactionAfterPrefetch::Continue
         };
-        let mut waiting: VecDeque<Request> = requests.into_iter().filter(is_batchable).collect();
-        while !waiting.is_empty() && self.lost.is_none() && !left(self.deadline).is_zero() {
-            self.send_some(&mut waiting, then).await;
+        let mut waiting: VecDeque<StatementRequest> =
+            requests.into_iter().filter(is_batchable).collect();
+        while !waiting.is_empty()
+            && self.lost.is_none()
+            && !time_until_deadline(self.deadline).is_zero()
+        {
+            self.send_next_batch(&mut waiting, then).await;
         }
     }
 
-    /// Sends one message with the first requests, and removes those that were answered or failed.
-    /// It begins a transaction if there is none.
-    pub(super) async fn send_some(&mut self, waiting: &mut VecDeque<Request>, then: Then) {
-        let settings = (self.transaction == Transaction::None).then(|| self.settings());
-        let left = left(self.deadline);
-        let mut script = Script::new(&mut self.prepared, settings.as_ref(), self.limit, left);
+    /// Sends the first waiting statements in one message, and removes those that were answered or failed from the
+    /// queue. It begins a transaction if there is none.
+    pub(super) async fn send_next_batch(
+        &mut self,
+        waiting: &mut VecDeque<StatementRequest>,
+        then: TransactionAfterPrefetch,
+    ) {
+        let settings = (self.transaction == ReadTransactionState::None)
+            .then(|| self.transaction_settings_request());
+        let left = time_until_deadline(self.deadline);
+        let mut script =
+            RequestBatchBuilder::new(&mut self.prepared, settings.as_ref(), self.limit, left);
         let mut count = 0;
         for request in waiting.iter() {
-            script.add(request);
+            script.add_request(request);
             count += 1;
             if script.is_full() {
                 break;
             }
         }
-        if count == waiting.len() && then == Then::Commit {
-            script.commit();
+        if count == waiting.len() && then == TransactionAfterPrefetch::Commit {
+            script.add_commit();
         }
         let (batch, parts) = script.finish();
         let what = waiting
             .front()
             .map_or("reading", |first| first.checked.file());
         let what = what.to_owned();
-        let Response { results, error } =
+        let StatementBatchResponse { results, error } =
             batch.send(&mut self.session.connection, "ask", &what).await;
-        let reached = self.take_results(&parts, results, waiting);
+        let reached = self.store_batch_results(&parts, results, waiting);
         let Some(error) = error else { return };
         match (reached, waiting.pop_front()) {
             // Sending each request alone shows which of them the server refuses.
-            (Reached::Nothing, Some(_)) if count > 1 && !is_lost(&error) => {
+            (BatchFailurePoint::Nothing, Some(_)) if count > 1 && !is_connection_lost(&error) => {
                 waiting.clear();
                 self.roll_back(&what).await;
             }
-            (Reached::Nothing | Reached::Request, Some(request)) => {
-                let rows = Err(self.undo(&error, &request.checked).await);
+            (BatchFailurePoint::Nothing | BatchFailurePoint::Request, Some(request)) => {
+                let rows = Err(self
+                    .roll_back_and_explain_error(&error, &request.checked)
+                    .await);
                 let took = Duration::ZERO;
-                self.fetched.push_back(Fetched {
+                self.fetched.push_back(PrefetchedResult {
                     request,
                     rows,
                     took,
                 });
             }
-            (Reached::Request, None) if !is_lost(&error) => self.roll_back(&what).await,
-            (Reached::Start, _) | (_, None) => drop(self.lose(&error, &what)),
+            (BatchFailurePoint::Request, None) if !is_connection_lost(&error) => {
+                self.roll_back(&what).await;
+            }
+            (BatchFailurePoint::Start, _) | (_, None) => {
+                drop(self.mark_connection_lost(&error, &what));
+            }
         }
     }
 
-    fn take_results(
+    fn store_batch_results(
         &mut self,
-        parts: &[Part],
+        parts: &[BatchStatementKind],
         results: Vec<Vec<PgRow>>,
-        waiting: &mut VecDeque<Request>,
-    ) -> Reached {
-        let mut reached = Reached::Nothing;
+        waiting: &mut VecDeque<StatementRequest>,
+    ) -> BatchFailurePoint {
+        let mut reached = BatchFailurePoint::Nothing;
         let mut timed: Option<Duration> = None;
         for (part, rows) in parts.iter().zip(results) {
-            self.prepared.completed(part);
+            self.prepared.record_completed_statement(part);
             match part {
-                Part::Begin => {
-                    self.transaction = Transaction::Open;
-                    reached = Reached::Start;
+                BatchStatementKind::Begin => {
+                    self.transaction = ReadTransactionState::Open;
+                    reached = BatchFailurePoint::Start;
                 }
-                Part::Settings => {
-                    if let Err(error) = self.take_settings(rows.first()) {
-                        self.lose(&error, "reading");
+                BatchStatementKind::Settings => {
+                    if let Err(error) = self.store_pid_and_server_time(rows.first()) {
+                        self.mark_connection_lost(&error, "reading");
                     }
                 }
-                Part::Timer => {
+                BatchStatementKind::Timer => {
                     let spent = rows
                         .first()
                         .and_then(|row| row.try_get::<i64, _>("spent").ok());
@@ -128,28 +144,28 @@ impl Reading {
                     {
                         last.took = spent.saturating_sub(before);
                     }
-                    reached = Reached::Request;
+                    reached = BatchFailurePoint::Request;
                 }
-                Part::Result => {
+                BatchStatementKind::Result => {
                     self.asked = self.asked.saturating_add(1);
                     self.fetched
-                        .extend(waiting.pop_front().map(|request| Fetched {
+                        .extend(waiting.pop_front().map(|request| PrefetchedResult {
                             request,
                             rows: Ok(rows),
                             took: Duration::ZERO,
                         }));
                 }
-                Part::Commit => self.transaction = Transaction::None,
-                Part::Prepare(..) | Part::Deallocate(_) => {}
+                BatchStatementKind::Commit => self.transaction = ReadTransactionState::None,
+                BatchStatementKind::Prepare(..) | BatchStatementKind::Deallocate(_) => {}
             }
         }
         reached
     }
 
-    /// Removes and returns the result of a request, if it was sent ahead.
-    pub(super) fn take_fetched(
+    /// Removes and returns the result of a statement, if it was prefetched.
+    pub(super) fn take_prefetched_result(
         &mut self,
-        request: &Request,
+        request: &StatementRequest,
     ) -> Option<Result<Vec<PgRow>, StoreError>> {
         let position = self
             .fetched

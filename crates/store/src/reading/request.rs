@@ -6,9 +6,9 @@ use serde_json::value::RawValue;
 
 use mapping::statement::Checked;
 
-/// The value of one parameter.
+/// The value of one parameter of an SQL statement.
 #[derive(Debug, Clone)]
-pub enum Given {
+pub enum SqlParameter {
     Int(i64),
     Text(String),
     Texts(Vec<String>),
@@ -17,18 +17,19 @@ pub enum Given {
     Json(Box<RawValue>),
 }
 
-impl Given {
+impl SqlParameter {
     pub(crate) fn int(number: impl TryInto<i64>) -> Self {
         Self::Int(number.try_into().unwrap_or(i64::MAX))
     }
 
-    /// Serialises the value at once, because a JSON tree takes ten times the memory of its text.
+    /// Creates a JSON parameter. The value is serialised at once, because a JSON tree takes ten times the memory of its
+    /// text.
     pub(crate) fn json(value: &impl Serialize) -> Self {
         serde_json::value::to_raw_value(value).map_or(Self::Null, Self::Json)
     }
 
-    /// Returns a record's scope and key, and a row limit.
-    pub(crate) fn record(id: &RecordId, most: i64) -> [Self; 3] {
+    /// Returns the SQL parameters for an idempotency record's scope and key, and for a row limit.
+    pub(crate) fn scope_key_and_limit(id: &RecordId, most: i64) -> [Self; 3] {
         [
             Self::Text(id.scope.as_str().to_owned()),
             Self::Text(id.key.as_str().to_owned()),
@@ -37,7 +38,7 @@ impl Given {
     }
 }
 
-impl PartialEq for Given {
+impl PartialEq for SqlParameter {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Int(one), Self::Int(other)) => one == other,
@@ -52,7 +53,7 @@ impl PartialEq for Given {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum RequestKind {
+pub(super) enum StatementExecutionMode {
     /// The statement is run, and stays prepared.
     Rows,
     /// The statement is only planned.
@@ -62,60 +63,68 @@ pub(super) enum RequestKind {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Request {
-    pub(super) wanted: RequestKind,
+pub(crate) struct StatementRequest {
+    pub(super) wanted: StatementExecutionMode,
     /// One value for each parameter of the statement.
-    pub(super) given: Vec<Given>,
+    pub(super) given: Vec<SqlParameter>,
     pub(super) checked: Checked,
 }
 
-impl Request {
-    fn new(wanted: RequestKind, checked: &Checked, given: &[Given]) -> Self {
-        let values = given.iter().cloned().chain(std::iter::repeat(Given::Null));
+impl StatementRequest {
+    fn new(wanted: StatementExecutionMode, checked: &Checked, given: &[SqlParameter]) -> Self {
+        let values = given
+            .iter()
+            .cloned()
+            .chain(std::iter::repeat(SqlParameter::Null));
         Self {
             wanted,
-            given: values.take(usize::from(checked.parameters())).collect(),
+            given: values
+                .take(usize::from(checked.parameter_count()))
+                .collect(),
             checked: checked.clone(),
         }
     }
 
-    pub(crate) fn rows(checked: &Checked, given: &[Given]) -> Self {
-        Self::new(RequestKind::Rows, checked, given)
+    pub(crate) fn fetch_rows(checked: &Checked, given: &[SqlParameter]) -> Self {
+        Self::new(StatementExecutionMode::Rows, checked, given)
     }
 
     /// Requests the rows of a literal statement about the server itself.
-    pub(crate) fn own(sql: &'static str, given: &[Given]) -> Self {
-        let checked = Checked::literal("the catalogue", sql);
-        Self::rows(&checked, given)
+    pub(crate) fn catalogue_query(sql: &'static str, given: &[SqlParameter]) -> Self {
+        let checked = Checked::from_static_sql("the catalogue", sql);
+        Self::fetch_rows(&checked, given)
     }
 
-    pub(crate) fn plan(checked: &Checked, given: &[Given]) -> Self {
-        Self::new(RequestKind::Plan, checked, given)
+    pub(crate) fn plan_only(checked: &Checked, given: &[SqlParameter]) -> Self {
+        Self::new(StatementExecutionMode::Plan, checked, given)
     }
 
-    pub(crate) fn validity(checked: &Checked) -> Self {
-        Self::new(RequestKind::Validity, checked, &[])
+    pub(crate) fn validate_only(checked: &Checked) -> Self {
+        Self::new(StatementExecutionMode::Validity, checked, &[])
     }
 }
 
-/// Selects what happens to the transaction after a set of requests.
+/// Selects whether the transaction continues or is committed after a set of prefetched statements.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Then {
+pub(crate) enum TransactionAfterPrefetch {
     #[default]
     Continue,
-    /// It ends in the same message. A later query starts a new transaction.
+    /// The transaction is committed in the same message. A later query starts a new transaction.
     Commit,
 }
 
-/// Requests that are sent together, before their results are needed.
+/// SQL statements that are sent in one round trip, before their results are needed.
 #[derive(Debug, Default)]
-pub(crate) struct Ahead {
-    pub(super) requests: Vec<Request>,
-    pub(super) then: Then,
+pub(crate) struct PrefetchRequests {
+    pub(super) requests: Vec<StatementRequest>,
+    pub(super) then: TransactionAfterPrefetch,
 }
 
-impl Ahead {
-    pub(crate) fn new(requests: impl IntoIterator<Item = Request>, then: Then) -> Self {
+impl PrefetchRequests {
+    pub(crate) fn new(
+        requests: impl IntoIterator<Item = StatementRequest>,
+        then: TransactionAfterPrefetch,
+    ) -> Self {
         Self {
             requests: requests.into_iter().collect(),
             then,

@@ -6,180 +6,193 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::request::{Given, Request, RequestKind};
-use crate::batch::Batch;
-use mapping::statement::batchable;
+use super::request::{SqlParameter, StatementExecutionMode, StatementRequest};
+use crate::batch::StatementBatch;
+use mapping::statement::batchable_sql;
 
 /// Runs before and after each request. It returns the microseconds since the message arrived, and
 /// limits the next statement to `$1` ms or to what is left of `$2` ms.
-const TIMER: &str = "SELECT t.spent, pg_catalog.set_config('statement_timeout', \
+const STATEMENT_TIMER_SQL: &str = "SELECT t.spent, pg_catalog.set_config('statement_timeout', \
     greatest(1, least($1, $2 - t.spent / 1000))::text, true) FROM (SELECT (extract(epoch FROM \
     pg_catalog.clock_timestamp() - pg_catalog.statement_timestamp()) * 1000000)::bigint AS spent) t";
 
 /// The number of statements that stay prepared on one connection.
-const MOST_KEPT: usize = 200;
+const MAX_PREPARED_STATEMENTS: usize = 200;
 
-/// The server stores the whole message with each statement that it prepares. A message that
-/// prepares a lasting statement therefore ends at about this many bytes.
-const LONGEST_WITH_PREPARE: usize = 200_000;
+/// The server stores the whole message with each statement that it prepares. A message with a statement that stays
+/// prepared therefore ends at about this many bytes.
+const MAX_PREPARE_MESSAGE_BYTES: usize = 200_000;
 
 /// A statement and the types of its parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Signature {
+pub(super) struct StatementSignature {
     types: String,
     sql: Arc<str>,
 }
 
 /// The statements that are prepared on a connection.
 #[derive(Debug, Default)]
-pub(super) struct Prepared {
-    kept: Vec<(Signature, String)>,
+pub(super) struct PreparedStatements {
+    kept: Vec<(StatementSignature, String)>,
     /// The names of statements that were needed once, and are not deallocated yet.
     temporary: Vec<String>,
     named: u64,
 }
 
-/// The purpose of one statement of a message.
+/// The purpose of one SQL statement within a batch.
 #[derive(Debug)]
-pub(super) enum Part {
+pub(super) enum BatchStatementKind {
     Begin,
     /// The statement that applies the transaction's settings.
     Settings,
     /// Prepares a statement under a name. It has a signature if it stays prepared.
-    Prepare(String, Option<Signature>),
+    Prepare(String, Option<StatementSignature>),
     Deallocate(String),
     Timer,
-    /// The statement whose result answers the next request.
+    /// The statement whose rows are the result of the next requested query.
     Result,
     Commit,
 }
 
-impl Prepared {
-    /// Records that a statement of a message has completed.
-    pub fn completed(&mut self, part: &Part) {
+impl PreparedStatements {
+    /// Updates the list of prepared statements after one statement of a batch has completed.
+    pub fn record_completed_statement(&mut self, part: &BatchStatementKind) {
         match part {
-            Part::Prepare(name, Some(signature)) => {
+            BatchStatementKind::Prepare(name, Some(signature)) => {
                 self.kept.push((signature.clone(), name.clone()));
             }
-            Part::Prepare(name, None) => self.temporary.push(name.clone()),
-            Part::Deallocate(name) => self.temporary.retain(|known| known != name),
-            Part::Begin | Part::Settings | Part::Timer | Part::Result | Part::Commit => {}
+            BatchStatementKind::Prepare(name, None) => self.temporary.push(name.clone()),
+            BatchStatementKind::Deallocate(name) => self.temporary.retain(|known| known != name),
+            BatchStatementKind::Begin
+            | BatchStatementKind::Settings
+            | BatchStatementKind::Timer
+            | BatchStatementKind::Result
+            | BatchStatementKind::Commit => {}
         }
     }
 }
 
-/// A message that is being written.
-pub(super) struct Script<'p> {
-    prepared: &'p mut Prepared,
-    batch: Batch,
-    parts: Vec<Part>,
-    /// The lasting statements that this message prepares.
-    added: Vec<(Signature, String)>,
-    timer: Request,
+/// Builds the batch that sends several SQL statements to the server in one message.
+pub(super) struct RequestBatchBuilder<'p> {
+    prepared: &'p mut PreparedStatements,
+    batch: StatementBatch,
+    parts: Vec<BatchStatementKind>,
+    /// The statements that this message prepares and that stay prepared afterwards.
+    added: Vec<(StatementSignature, String)>,
+    timer: StatementRequest,
 }
 
-impl<'p> Script<'p> {
+impl<'p> RequestBatchBuilder<'p> {
     /// Starts a message in which one statement may take `limit`, and all of them `left`. With
     /// `settings`, the message begins a transaction.
     pub fn new(
-        prepared: &'p mut Prepared,
-        settings: Option<&Request>,
+        prepared: &'p mut PreparedStatements,
+        settings: Option<&StatementRequest>,
         limit: Duration,
         left: Duration,
     ) -> Self {
-        let times = [limit, left].map(|time| Given::int(time.as_millis()));
+        let times = [limit, left].map(|time| SqlParameter::int(time.as_millis()));
         let mut script = Self {
             prepared,
-            batch: Batch::default(),
+            batch: StatementBatch::default(),
             parts: Vec::new(),
             added: Vec::new(),
-            timer: Request::own(TIMER, &times),
+            timer: StatementRequest::catalogue_query(STATEMENT_TIMER_SQL, &times),
         };
         if let Some(settings) = settings {
-            script.push(super::BEGIN, Part::Begin);
-            script.run(settings, Part::Settings);
+            script.push(super::BEGIN_READ_ONLY_SQL, BatchStatementKind::Begin);
+            script.add_statement_for_request(settings, BatchStatementKind::Settings);
         }
         for name in script.prepared.temporary.clone() {
             script.deallocate(name);
         }
-        script.time();
+        script.add_timer_statement();
         script
     }
 
     pub fn is_full(&self) -> bool {
-        !self.added.is_empty() && self.batch.text().len() > LONGEST_WITH_PREPARE
+        !self.added.is_empty() && self.batch.text().len() > MAX_PREPARE_MESSAGE_BYTES
     }
 
-    pub fn add(&mut self, request: &Request) {
-        self.run(request, Part::Result);
-        self.time();
+    pub fn add_request(&mut self, request: &StatementRequest) {
+        self.add_statement_for_request(request, BatchStatementKind::Result);
+        self.add_timer_statement();
     }
 
-    pub fn commit(&mut self) {
-        self.push("COMMIT", Part::Commit);
+    pub fn add_commit(&mut self) {
+        self.push("COMMIT", BatchStatementKind::Commit);
     }
 
-    pub fn finish(self) -> (Batch, Vec<Part>) {
+    pub fn finish(self) -> (StatementBatch, Vec<BatchStatementKind>) {
         (self.batch, self.parts)
     }
 
-    fn push(&mut self, statement: &str, part: Part) {
+    fn push(&mut self, statement: &str, part: BatchStatementKind) {
         self.batch.push(statement);
         self.parts.push(part);
     }
 
-    fn time(&mut self) {
-        self.run(&self.timer.clone(), Part::Timer);
+    fn add_timer_statement(&mut self) {
+        self.add_statement_for_request(&self.timer.clone(), BatchStatementKind::Timer);
     }
 
     fn deallocate(&mut self, name: String) {
-        self.push(&format!("DEALLOCATE {name}"), Part::Deallocate(name));
+        self.push(
+            &format!("DEALLOCATE {name}"),
+            BatchStatementKind::Deallocate(name),
+        );
     }
 
-    fn run(&mut self, request: &Request, part: Part) {
-        let types = request.given.iter().map(|one| one.type_name().to_owned());
-        let signature = Signature {
-            types: list(types),
+    fn add_statement_for_request(&mut self, request: &StatementRequest, part: BatchStatementKind) {
+        let types = request
+            .given
+            .iter()
+            .map(|one| one.postgres_type_name().to_owned());
+        let signature = StatementSignature {
+            types: parenthesised_list(types),
             sql: request.checked.shared_sql(),
         };
         let mut lasting = self.prepared.kept.iter().chain(&self.added);
         let known = lasting.find(|(known, _)| *known == signature);
         let known = known.map(|(_, name)| name.clone());
-        let has_room = self.prepared.kept.len() + self.added.len() < MOST_KEPT;
-        let lasts = known.is_some() || (has_room && request.wanted == RequestKind::Rows);
-        let name =
-            known.unwrap_or_else(|| self.prepare(signature.clone(), lasts.then_some(signature)));
-        let arguments = list(request.given.iter().map(Given::literal));
+        let has_room = self.prepared.kept.len() + self.added.len() < MAX_PREPARED_STATEMENTS;
+        let lasts = known.is_some() || (has_room && request.wanted == StatementExecutionMode::Rows);
+        let name = known.unwrap_or_else(|| {
+            self.add_prepare_statement(signature.clone(), lasts.then_some(signature))
+        });
+        let arguments = parenthesised_list(request.given.iter().map(SqlParameter::to_sql_literal));
         match request.wanted {
-            RequestKind::Rows => self.push(&format!("EXECUTE {name}{arguments}"), part),
-            RequestKind::Plan => self.push(&format!("EXPLAIN EXECUTE {name}{arguments}"), part),
-            RequestKind::Validity => self.push("SELECT 1", part),
+            StatementExecutionMode::Rows => self.push(&format!("EXECUTE {name}{arguments}"), part),
+            StatementExecutionMode::Plan => {
+                self.push(&format!("EXPLAIN EXECUTE {name}{arguments}"), part);
+            }
+            StatementExecutionMode::Validity => self.push("SELECT 1", part),
         }
         if !lasts {
             self.deallocate(name);
         }
     }
 
-    fn prepare(
+    fn add_prepare_statement(
         &mut self,
-        Signature { types, sql }: Signature,
-        lasting: Option<Signature>,
+        StatementSignature { types, sql }: StatementSignature,
+        lasting: Option<StatementSignature>,
     ) -> String {
         self.prepared.named += 1;
         let name = format!("unstuck_{}", self.prepared.named);
-        let sql = batchable(&sql).unwrap_or_default();
+        let sql = batchable_sql(&sql).unwrap_or_default();
         self.added
             .extend(lasting.clone().map(|one| (one, name.clone())));
         self.push(
             &format!("PREPARE {name}{types} AS {sql}"),
-            Part::Prepare(name.clone(), lasting),
+            BatchStatementKind::Prepare(name.clone(), lasting),
         );
         name
     }
 }
 
 /// Formats ` (a, b)`, or nothing for an empty list.
-fn list(items: impl Iterator<Item = String>) -> String {
+fn parenthesised_list(items: impl Iterator<Item = String>) -> String {
     let items: Vec<String> = items.collect();
     if items.is_empty() {
         String::new()

@@ -4,67 +4,68 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::Reader;
-use guard::approval::{ApprovalState, DecisionKind, ResumeState, StoredPlan};
+use super::ResultRowReader;
+use guard::approval::{ApprovalState, ResumeDecisionKind, ResumeState, StoredPlan};
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
     ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
 };
-use payments::live::{Placement, RowState, Tie};
+use payments::live::{OrderPlacedBeforeCapture, PaymentRowState, RowMatchStrength};
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
 use payments::settlement::BreakKind;
 use payments::time::Instant;
-use triage::candidates::Matched;
+use triage::candidates::SearchMatchKind;
 
 pub(crate) trait Column: Sized {
-    /// What is expected, in PostgreSQL's words or ours.
+    /// The expected type for error messages, as PostgreSQL's type name or our own description.
     const EXPECTED: &'static str;
 
-    /// Reads it; `None` is NULL.
-    fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError>;
+    /// Reads the value of the column. Returns `None` for NULL.
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError>;
 }
 
-/// What is read from a row: a column that must hold a value, an `Option` of one, or several columns.
+/// A value that can be read from a result row: a column that must not be NULL, an `Option` of one, or several columns.
 pub trait Field: Sized {
-    fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError>;
+    fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError>;
 }
 
 impl<T: Column> Field for T {
-    fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
-        T::read(reader, column)?.ok_or_else(|| reader.wrong(column, T::EXPECTED, "NULL"))
+    fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
+        T::read(reader, column)?
+            .ok_or_else(|| reader.column_mismatch_error(column, T::EXPECTED, "NULL"))
     }
 }
 
 impl<T: Column> Field for Option<T> {
-    fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
+    fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
         T::read(reader, column)
     }
 }
 
-/// The first two columns, whatever they are called.
+/// Reads a pair from the first two columns, whatever their names are.
 impl<A: Field, B: Field> Field for (A, B) {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
-        Ok((reader.nth(0)?, reader.nth(1)?))
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok((reader.get_by_position(0)?, reader.get_by_position(1)?))
     }
 }
 
-/// Types that the driver reads, and those made of them.
+/// Implements column decoding for types that the driver reads directly, and for types that are built from those.
 macro_rules! columns {
     ($kind:literal: $($column:ty),* ; $($made:ty = $make:expr),* $(,)?) => {
         $(impl Column for $column {
             const EXPECTED: &'static str = $kind;
-            fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-                reader.decoded(column, $kind)
+            fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+                reader.decode_column(column, $kind)
             }
         })*
         $(impl Column for $made {
             const EXPECTED: &'static str = $kind;
-            fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-                Ok(reader.decoded(column, $kind)?.map($make))
+            fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+                Ok(reader.decode_column(column, $kind)?.map($make))
             }
         })*
     };
@@ -99,15 +100,16 @@ ids!(
     PlanHash
 );
 
-/// Columns that not every value fits.
+/// Implements column decoding for types whose values must be validated, because not every value of the column is
+/// allowed.
 macro_rules! checked {
     ($($made:ty: $raw:ty, $expected:literal = $make:expr;)*) => {$(
         impl Column for $made {
             const EXPECTED: &'static str = $expected;
-            fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+            fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
                 let Some(raw) = <$raw>::read(reader, column)? else { return Ok(None) };
                 let made: Option<Self> = $make(&raw);
-                made.map(Some).ok_or_else(|| reader.wrong(column, $expected, raw.to_string()))
+                made.map(Some).ok_or_else(|| reader.column_mismatch_error(column, $expected, raw.to_string()))
             }
         }
     )*};
@@ -117,54 +119,54 @@ checked! {
     u64: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
     usize: i64, "a position" = |number: &i64| Self::try_from(*number).ok();
     EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
-    Matched: String, "a kind of match" = |why: &String| Some(match why.as_str() {
+    SearchMatchKind: String, "a kind of match" = |why: &String| Some(match why.as_str() {
         "amount and day" => Self::Amount,
         "id in another letter case" => Self::Word,
         "e-mail" | "last four digits" => Self::Hint,
         _ => Self::Id,
     });
     ApprovalState: String, "an approval state" = |word: &String| word.parse().ok();
-    DecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
+    ResumeDecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
     ResumeState: String, "a state of a retry request" = |word: &String| word.parse().ok();
-    RowState: String, "a payment state" = |word: &String| word.parse().ok();
-    Tie: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
-    Placement: String, "a state of an order" = |word: &String| word.parse().ok();
+    PaymentRowState: String, "a payment state" = |word: &String| word.parse().ok();
+    RowMatchStrength: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
+    OrderPlacedBeforeCapture: String, "a state of an order" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
 
 impl Column for Instant {
     const EXPECTED: &'static str = "timestamptz";
 
-    fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        reader.instant(column)
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+        reader.read_timestamp(column)
     }
 }
 
-/// Scope and key, whatever the column is called.
+/// Reads a record id from the columns `scope` and `key`, whichever column name is passed.
 impl Column for RecordId {
     const EXPECTED: &'static str = "text";
 
-    fn read(reader: &Reader<'_>, _: &str) -> Result<Option<Self>, StoreError> {
+    fn read(reader: &ResultRowReader<'_>, _: &str) -> Result<Option<Self>, StoreError> {
         let (scope, key): (Option<String>, Option<String>) =
             (reader.get("scope")?, reader.get("key")?);
         Ok(scope.zip(key).map(|(scope, key)| Self::new(scope, key)))
     }
 }
 
-/// An amount with the currency beside it. Without one it is no money.
+/// Reads an amount together with its currency column. An amount without a currency is read as absent.
 impl Column for Money {
     const EXPECTED: &'static str = "int8 or numeric";
 
-    fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        reader.money(column, &column.replace("amount", "currency"))
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+        reader.read_money(column, &column.replace("amount", "currency"))
     }
 }
 
 impl Column for Totals {
     const EXPECTED: &'static str = "sums by currency";
 
-    fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        let Some(sums) = reader.document::<Option<BTreeMap<String, i64>>>(column)? else {
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+        let Some(sums) = reader.read_json_column::<Option<BTreeMap<String, i64>>>(column)? else {
             return Ok(None);
         };
         Ok(Some(
@@ -175,11 +177,12 @@ impl Column for Totals {
     }
 }
 
-/// Any operator can store a plan: one that cannot be read must not hide the others.
+/// Reads a stored plan, or nothing if it is malformed. Any operator can store a plan, and one that cannot be read must
+/// not hide the others.
 impl Column for StoredPlan {
     const EXPECTED: &'static str = "jsonb";
 
-    fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
         Ok(reader
             .get::<Option<Value>>(column)?
             .and_then(|plan| serde_json::from_value(plan).ok()))

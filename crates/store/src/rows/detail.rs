@@ -2,14 +2,14 @@
 
 use serde::Deserialize;
 
-use super::Reader;
+use super::ResultRowReader;
 use super::column::Field;
 use monitor::store_error::StoreError;
 use payments::evidence::{Absence, Evidence, LookupOutcome, LookupStep, Observed};
 use payments::ids::{Key, PaymentId, ProviderRef, Scope};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
-use payments::record::Sibling;
+use payments::record::SiblingPayment;
 
 /// One element of the column `siblings`.
 #[derive(Debug, Deserialize)]
@@ -23,10 +23,10 @@ struct SiblingRow {
     key: Key,
 }
 
-impl Field for Vec<Sibling> {
-    fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
-        let rows: Vec<SiblingRow> = reader.document(column)?;
-        let sibling = |row: SiblingRow| Sibling {
+impl Field for Vec<SiblingPayment> {
+    fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
+        let rows: Vec<SiblingRow> = reader.read_json_column(column)?;
+        let sibling = |row: SiblingRow| SiblingPayment {
             payment: row.payment_id,
             status: PaymentStatus::from(row.status.as_str()),
             money: row
@@ -42,19 +42,19 @@ impl Field for Vec<Sibling> {
 }
 
 impl Field for Evidence {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         let why = reader.get::<Option<String>>("why")?.unwrap_or_default();
         let absence = if reader.get("definitive")? {
             Absence::Consistent
         } else {
             Absence::MayHaveMissed
         };
-        let steps: Vec<LookupStep> = reader.document("steps")?;
+        let steps: Vec<LookupStep> = reader.read_json_column("steps")?;
         let outcome = match reader.get::<String>("outcome")?.as_str() {
             "found" => {
-                let observed: Vec<Observed> = reader.document("observed")?;
+                let observed: Vec<Observed> = reader.read_json_column("observed")?;
                 if observed.is_empty() {
-                    return Err(reader.wrong(
+                    return Err(reader.column_mismatch_error(
                         "observed",
                         "a charge that was found",
                         "an empty list",
@@ -74,7 +74,13 @@ impl Field for Evidence {
                     retry_after_s: steps.iter().filter_map(|step| step.retry_after_s).max(),
                 }
             }
-            other => return Err(reader.wrong("outcome", "found, not_found or unreachable", other)),
+            other => {
+                return Err(reader.column_mismatch_error(
+                    "outcome",
+                    "found, not_found or unreachable",
+                    other,
+                ));
+            }
         };
         Ok(Self {
             id: Some(reader.get("id")?),

@@ -1,46 +1,46 @@
 //! Signals and rates.
 
-use super::Reader;
+use super::ResultRowReader;
 use super::column::Field;
 use monitor::snapshot::{Signal, SignalCount};
 use monitor::store_error::StoreError;
-use payments::live::SetAside;
-use payments::money::{AtRisk, Count, Money, Totals};
-use payments::rates::Minute;
+use payments::live::NoRiskPaymentCounts;
+use payments::money::{Count, Money, MoneyAtRisk, Totals};
+use payments::rates::ResponseCounts;
 use payments::time::Instant;
 
-/// What a row of `get_pulse` is about.
+/// The health signal, or the group of open payments, that a row of `get_pulse` counts.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Subject {
+enum HealthSignalCategory {
     Signal(Signal),
-    /// Stuck records without an unknown payment.
+    /// Counts the stuck idempotency records that have no payment with an unknown outcome.
     StuckOnly,
     Abandoned,
     Processing,
     Offline,
 }
 
-/// What one row of `get_pulse` counts.
-pub(crate) struct Line {
-    subject: Subject,
+/// One row of `get_pulse`: the count and the amount of one health signal in one currency.
+pub(crate) struct HealthSignalCountRow {
+    subject: HealthSignalCategory,
     oldest: Option<Instant>,
     count: u64,
-    /// The counting stopped there.
+    /// Whether counting stopped at `count`, so that there may be more.
     more: bool,
     money: Option<Money>,
 }
 
-impl Field for Line {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+impl Field for HealthSignalCountRow {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         let word: String = reader.get("signal")?;
         let subject = match word.as_str() {
-            "stuck_only" => Subject::StuckOnly,
-            "abandoned" => Subject::Abandoned,
-            "processing" => Subject::Processing,
-            "offline" => Subject::Offline,
+            "stuck_only" => HealthSignalCategory::StuckOnly,
+            "abandoned" => HealthSignalCategory::Abandoned,
+            "processing" => HealthSignalCategory::Processing,
+            "offline" => HealthSignalCategory::Offline,
             signal => {
-                let wrong = |_| reader.wrong("signal", "a signal", signal);
-                Subject::Signal(signal.parse().map_err(wrong)?)
+                let wrong = |_| reader.column_mismatch_error("signal", "a signal", signal);
+                HealthSignalCategory::Signal(signal.parse().map_err(wrong)?)
             }
         };
         let (count, more, oldest) = (
@@ -53,15 +53,16 @@ impl Field for Line {
             oldest,
             count,
             more,
-            money: reader.sum()?,
+            money: reader.read_amount_sum()?,
         })
     }
 }
 
-impl Line {
-    /// Adds it to a count and its money. A line that counts nothing adds no zero of its currency.
-    fn add_to(&self, count: &mut Count, money: &mut Totals) {
-        let all = count.least().saturating_add(self.count);
+impl HealthSignalCountRow {
+    /// Adds this row to a running count and to its money totals. A row that counts nothing does not add a zero total
+    /// for its currency.
+    fn add_to_totals(&self, count: &mut Count, money: &mut Totals) {
+        let all = count.lower_bound().saturating_add(self.count);
         let more = self.more || matches!(count, Count::MoreThan(_));
         *count = if more {
             Count::MoreThan(all.saturating_sub(1))
@@ -73,23 +74,26 @@ impl Line {
             .filter(|_| self.count > 0)
             .for_each(|sum| money.add(sum));
         if self.more {
-            money.cut();
+            money.mark_as_lower_bound();
         }
     }
 }
 
-/// Folds the rows of `get_pulse`, one per signal and currency, into one value per signal and the money at risk.
-/// A signal without a row is not known, and stays out; so does one of which none was met before the counting stopped.
-pub(crate) fn pulses(lines: &[Line]) -> (Vec<SignalCount>, Option<AtRisk>) {
+/// Combines the rows of `get_pulse`, one per signal and currency, into one count per signal and the money at risk. A
+/// signal without a row is not known and is left out, as is a signal for which nothing was found before counting
+/// stopped.
+pub(crate) fn aggregate_health_signal_counts(
+    lines: &[HealthSignalCountRow],
+) -> (Vec<SignalCount>, Option<MoneyAtRisk>) {
     let mut pulses: Vec<SignalCount> = Vec::new();
     // Everything that is unknown, or stuck without that: each payment once.
-    let mut at_risk = AtRisk::default();
+    let mut at_risk = MoneyAtRisk::default();
     for line in lines {
         if matches!(
             line.subject,
-            Subject::StuckOnly | Subject::Signal(Signal::Unknown)
+            HealthSignalCategory::StuckOnly | HealthSignalCategory::Signal(Signal::Unknown)
         ) {
-            line.add_to(
+            line.add_to_totals(
                 at_risk.count.get_or_insert(Count::Exactly(0)),
                 &mut at_risk.money,
             );
@@ -100,7 +104,7 @@ pub(crate) fn pulses(lines: &[Line]) -> (Vec<SignalCount>, Option<AtRisk>) {
             };
             at_risk.unpriced = at_risk.unpriced.saturating_add(unpriced);
         }
-        let Subject::Signal(signal) = line.subject else {
+        let HealthSignalCategory::Signal(signal) = line.subject else {
             continue;
         };
         let known = pulses
@@ -113,8 +117,8 @@ pub(crate) fn pulses(lines: &[Line]) -> (Vec<SignalCount>, Option<AtRisk>) {
             money: Totals::default(),
             oldest: None,
         });
-        let is_met = pulse.count.least().saturating_add(line.count) > 0;
-        line.add_to(&mut pulse.count, &mut pulse.money);
+        let is_met = pulse.count.lower_bound().saturating_add(line.count) > 0;
+        line.add_to_totals(&mut pulse.count, &mut pulse.money);
         pulse.oldest = [pulse.oldest, line.oldest].into_iter().flatten().min();
         if is_met || !line.more {
             pulses.push(pulse);
@@ -124,29 +128,29 @@ pub(crate) fn pulses(lines: &[Line]) -> (Vec<SignalCount>, Option<AtRisk>) {
         pulses,
         lines
             .iter()
-            .any(|line| line.subject == Subject::StuckOnly)
+            .any(|line| line.subject == HealthSignalCategory::StuckOnly)
             .then_some(at_risk),
     )
 }
 
-/// Sums up the rows of `get_pulse` about open payments that are no money at risk.
-pub(crate) fn set_aside(lines: &[Line]) -> SetAside {
+/// Sums up the rows of `get_pulse` about open payments that put no money at risk.
+pub(crate) fn count_payments_not_at_risk(lines: &[HealthSignalCountRow]) -> NoRiskPaymentCounts {
     let of = |subject| lines.iter().filter(move |line| line.subject == subject);
     let count = |subject| of(subject).map(|line| line.count).sum();
-    SetAside {
-        abandoned: count(Subject::Abandoned),
-        abandoned_money: of(Subject::Abandoned)
+    NoRiskPaymentCounts {
+        abandoned: count(HealthSignalCategory::Abandoned),
+        abandoned_money: of(HealthSignalCategory::Abandoned)
             .filter_map(|line| line.money.clone())
             .collect(),
-        processing: count(Subject::Processing),
-        offline: count(Subject::Offline),
+        processing: count(HealthSignalCategory::Processing),
+        offline: count(HealthSignalCategory::Offline),
     }
 }
 
-/// One minute of `get_rates`.
-pub(crate) struct RatesLine {
+/// The counts of HTTP responses in one minute, as `get_rates` returns them.
+pub(crate) struct RequestsPerMinuteRow {
     pub(crate) minute: Instant,
-    pub(crate) counts: Minute,
-    /// The watermark to pass next time.
+    pub(crate) counts: ResponseCounts,
+    /// The request id to pass to the next `get_rates` query as its starting point.
     pub(crate) next_id: i64,
 }

@@ -11,21 +11,21 @@ use payments::money::Money;
 use payments::time::Instant;
 
 /// 2000-01-01, where PostgreSQL counts from, in microseconds after 1970.
-const EPOCH_MICROS: i64 = 946_684_800_000_000;
+const POSTGRES_EPOCH_MICROS: i64 = 946_684_800_000_000;
 
-/// A row and the file it answers for.
-pub struct Reader<'r> {
+/// Reads the columns of one result row. It holds the name of the query file for error messages.
+pub struct ResultRowReader<'r> {
     file: &'r str,
     row: &'r PgRow,
 }
 
-impl<'r> Reader<'r> {
+impl<'r> ResultRowReader<'r> {
     pub(crate) fn new(file: &'r str, row: &'r PgRow) -> Self {
         Self { file, row }
     }
 
-    /// An error that names this file and `column`.
-    pub(crate) fn wrong(
+    /// Returns an error that names the query file and `column`, with the expected and the actual value.
+    pub(crate) fn column_mismatch_error(
         &self,
         column: &str,
         expected: &str,
@@ -39,8 +39,8 @@ impl<'r> Reader<'r> {
         }
     }
 
-    /// What the server says the column is.
-    fn found(&self, column: &str) -> String {
+    /// Returns the column's type name as the server reports it, or `absent` if there is no such column.
+    fn column_type_name(&self, column: &str) -> String {
         let kind = self
             .row
             .columns()
@@ -50,39 +50,46 @@ impl<'r> Reader<'r> {
         kind.map_or_else(|| "absent".to_owned(), str::to_ascii_lowercase)
     }
 
-    /// What the driver reads; `None` is NULL.
-    pub(super) fn decoded<T>(&self, column: &str, expected: &str) -> Result<Option<T>, StoreError>
+    /// Decodes a column with the driver. Returns `None` for NULL.
+    pub(super) fn decode_column<T>(
+        &self,
+        column: &str,
+        expected: &str,
+    ) -> Result<Option<T>, StoreError>
     where
         T: Decode<'r, Postgres> + SqlType<Postgres>,
     {
         self.row.try_get::<Option<T>, _>(column).map_err(|error| {
             tracing::warn!(file = self.file, column, error = %error, "a column could not be read");
-            let found = self.found(column);
+            let found = self.column_type_name(column);
             let found = if found == expected {
                 format!("a {found} that cannot be read")
             } else {
                 found
             };
-            self.wrong(column, expected, found)
+            self.column_mismatch_error(column, expected, found)
         })
     }
 
-    /// A value that must be there, or an `Option` of one.
+    /// Reads a column by name, either as a required value or as an `Option` that allows NULL.
     pub fn get<T: Field>(&self, column: &str) -> Result<T, StoreError> {
         T::field(self, column)
     }
 
     /// Reads a column by its position.
-    pub(crate) fn nth<T: Field>(&self, place: usize) -> Result<T, StoreError> {
+    pub(crate) fn get_by_position<T: Field>(&self, place: usize) -> Result<T, StoreError> {
         self.get(self.row.columns().get(place).map_or("", Column::name))
     }
 
-    /// Reads a document of a known form. What does not fit is named, and its content stays out of the message.
-    pub fn document<T: serde::de::DeserializeOwned>(&self, column: &str) -> Result<T, StoreError> {
+    /// Reads a JSON column of a known structure. On a mismatch, the error names the column but leaves out its content.
+    pub fn read_json_column<T: serde::de::DeserializeOwned>(
+        &self,
+        column: &str,
+    ) -> Result<T, StoreError> {
         serde_json::from_value(self.get::<Option<_>>(column)?.unwrap_or_default()).map_err(
             |error| {
                 tracing::warn!(column, error = %error, "a document could not be read");
-                self.wrong(
+                self.column_mismatch_error(
                     column,
                     "a JSON document of the expected structure",
                     "a different structure",
@@ -91,43 +98,61 @@ impl<'r> Reader<'r> {
         )
     }
 
-    /// PostgreSQL's range of instants is wider than ours and has infinities, which the usual decoding panics at: so the
-    /// microseconds are read as they are.
-    pub(super) fn instant(&self, column: &str) -> Result<Option<Instant>, StoreError> {
-        const EXPECTED: &str = "timestamptz";
+    /// Reads a `timestamptz` column from its raw microseconds. PostgreSQL's range of instants is wider than ours and
+    /// has infinities, on which the usual decoding panics.
+    pub(super) fn read_timestamp(&self, column: &str) -> Result<Option<Instant>, StoreError> {
+        const EXPECTED_COLUMN_TYPE: &str = "timestamptz";
         let value = self
             .row
             .try_get_raw(column)
-            .map_err(|_| self.wrong(column, EXPECTED, "absent"))?;
+            .map_err(|_| self.column_mismatch_error(column, EXPECTED_COLUMN_TYPE, "absent"))?;
         if value.is_null() {
             return Ok(None);
         }
-        if !value.type_info().name().eq_ignore_ascii_case(EXPECTED) {
-            return Err(self.wrong(column, EXPECTED, self.found(column)));
+        if !value
+            .type_info()
+            .name()
+            .eq_ignore_ascii_case(EXPECTED_COLUMN_TYPE)
+        {
+            return Err(self.column_mismatch_error(
+                column,
+                EXPECTED_COLUMN_TYPE,
+                self.column_type_name(column),
+            ));
         }
         let instant = match value.format() {
-            PgValueFormat::Text => value.as_str().ok().and_then(text::instant),
+            PgValueFormat::Text => value.as_str().ok().and_then(text::parse_timestamptz),
             PgValueFormat::Binary => {
                 let bytes = value
                     .as_bytes()
                     .ok()
                     .and_then(|bytes| bytes.try_into().ok());
-                bytes.map(i64::from_be_bytes).map(instant_of)
+                bytes
+                    .map(i64::from_be_bytes)
+                    .map(instant_from_postgres_micros)
             }
         };
         match instant {
             Some(instant) => Ok(Some(instant)),
-            None => Err(self.wrong(column, EXPECTED, "a time that cannot be read")),
+            None => Err(self.column_mismatch_error(
+                column,
+                EXPECTED_COLUMN_TYPE,
+                "a time that cannot be read",
+            )),
         }
     }
 
-    /// Money, when both amount and currency are there. An amount without a currency is not money.
-    pub(super) fn money(&self, amount: &str, currency: &str) -> Result<Option<Money>, StoreError> {
+    /// Reads an amount and its currency as money. Returns `None` unless both are present.
+    pub(super) fn read_money(
+        &self,
+        amount: &str,
+        currency: &str,
+    ) -> Result<Option<Money>, StoreError> {
         let Some(currency) = self.get::<Option<String>>(currency)? else {
             return Ok(None);
         };
-        if self.is_whole(amount) {
-            let amount = self.numeric(amount)?;
+        if self.is_in_major_units(amount) {
+            let amount = self.read_numeric(amount)?;
             return Ok(amount
                 .and_then(|(unscaled, scale)| Money::from_major_units(unscaled, scale, currency)));
         }
@@ -136,14 +161,15 @@ impl<'r> Reader<'r> {
             .map(|minor| Money::new(minor, currency)))
     }
 
-    /// A sum of amounts. Its own type is always `numeric`; what it counts the type of `largest` tells. A sum of minor
-    /// units that would not fit stays at its limit, absurd to the eye: one odd row must not hide all the others.
-    pub(crate) fn sum(&self) -> Result<Option<Money>, StoreError> {
-        if self.is_whole("largest") || !self.is_whole("amount") {
+    /// Reads a sum of amounts. Its own type is always `numeric`, so the type of the column `largest` shows whether it
+    /// counts major or minor units. A sum of minor units that overflows is clamped to an obviously absurd limit,
+    /// because one odd row must not hide all the others.
+    pub(crate) fn read_amount_sum(&self) -> Result<Option<Money>, StoreError> {
+        if self.is_in_major_units("largest") || !self.is_in_major_units("amount") {
             return self.get("amount");
         }
         let (sum, currency) = (
-            self.numeric("amount")?,
+            self.read_numeric("amount")?,
             self.get::<Option<String>>("currency")?,
         );
         let fitting =
@@ -153,26 +179,27 @@ impl<'r> Reader<'r> {
             .map(|((sum, _), currency)| Money::new(fitting(sum), currency)))
     }
 
-    /// Whether a column counts whole units.
-    pub(crate) fn is_whole(&self, column: &str) -> bool {
-        self.found(column) == "numeric"
+    /// Whether an amount column is in major units, which is the case if its type is `numeric`.
+    pub(crate) fn is_in_major_units(&self, column: &str) -> bool {
+        self.column_type_name(column) == "numeric"
     }
 
-    /// A `numeric` as a whole number and how many of its digits stand behind the point. `NaN` is no number.
-    fn numeric(&self, column: &str) -> Result<Option<(i128, u32)>, StoreError> {
+    /// Reads a `numeric` column as an unscaled integer and its number of decimal places. `NaN` is read as absent.
+    fn read_numeric(&self, column: &str) -> Result<Option<(i128, u32)>, StoreError> {
         let value = self
             .row
             .try_get_raw(column)
-            .map_err(|_| self.wrong(column, "numeric", "absent"))?;
+            .map_err(|_| self.column_mismatch_error(column, "numeric", "absent"))?;
         Ok(match value.format() {
-            PgValueFormat::Text => value.as_str().ok().and_then(text::numeric),
-            PgValueFormat::Binary => value.as_bytes().ok().and_then(numeric_of),
+            PgValueFormat::Text => value.as_str().ok().and_then(text::parse_numeric),
+            PgValueFormat::Binary => value.as_bytes().ok().and_then(decode_binary_numeric),
         })
     }
 }
 
-/// PostgreSQL's binary form: how many digits to the base of 10,000, the power of the first, sign, scale, the digits.
-fn numeric_of(bytes: &[u8]) -> Option<(i128, u32)> {
+/// Decodes PostgreSQL's binary `numeric`, which consists of the number of base-10,000 digits, the power of the first
+/// digit, the sign, the scale and the digits.
+fn decode_binary_numeric(bytes: &[u8]) -> Option<(i128, u32)> {
     let mut words = bytes
         .chunks_exact(2)
         .filter_map(|two| <[u8; 2]>::try_from(two).ok())
@@ -198,9 +225,9 @@ fn numeric_of(bytes: &[u8]) -> Option<(i128, u32)> {
     }
 }
 
-/// A server's microseconds since 2000 as an instant. `infinity` and years beyond ours are later, or earlier, than
-/// everything, and are taken as just that: one odd row must not hide a whole list.
-fn instant_of(micros: i64) -> Instant {
+/// Converts PostgreSQL's microseconds since 2000 to an instant. The infinities and years beyond our range become the
+/// latest or the earliest instant, because one odd row must not hide a whole list.
+fn instant_from_postgres_micros(micros: i64) -> Instant {
     let ends = if micros > 0 {
         Instant::MAX_UTC
     } else {
@@ -209,7 +236,7 @@ fn instant_of(micros: i64) -> Instant {
     match micros {
         i64::MAX | i64::MIN => ends,
         micros => micros
-            .checked_add(EPOCH_MICROS)
+            .checked_add(POSTGRES_EPOCH_MICROS)
             .and_then(DateTime::from_timestamp_micros)
             .unwrap_or(ends),
     }
@@ -228,24 +255,35 @@ mod tests {
                 .collect::<Vec<u8>>()
         };
         assert_eq!(
-            numeric_of(&bytes(&[2, 0, 0, 2, 9999, 9900])),
+            decode_binary_numeric(&bytes(&[2, 0, 0, 2, 9999, 9900])),
             Some((99_999_900, 4)),
             "9999.99"
         );
         assert_eq!(
-            numeric_of(&bytes(&[1, 1, 0x4000, 0, 3])),
+            decode_binary_numeric(&bytes(&[1, 1, 0x4000, 0, 3])),
             Some((-30_000, 0)),
             "-30000"
         );
-        assert_eq!(numeric_of(&bytes(&[0, 0, 0, 2])), Some((0, 0)), "0.00");
-        assert_eq!(numeric_of(&bytes(&[0, 0, -0x4000, 0])), None, "NaN");
+        assert_eq!(
+            decode_binary_numeric(&bytes(&[0, 0, 0, 2])),
+            Some((0, 0)),
+            "0.00"
+        );
+        assert_eq!(
+            decode_binary_numeric(&bytes(&[0, 0, -0x4000, 0])),
+            None,
+            "NaN"
+        );
     }
 
     #[test]
     fn infinity_is_the_end_of_time_and_no_error() {
-        assert_eq!(instant_of(i64::MAX), Instant::MAX_UTC);
-        assert_eq!(instant_of(i64::MIN), Instant::MIN_UTC);
-        assert_eq!(instant_of(i64::MAX - 1), Instant::MAX_UTC);
-        assert_eq!(instant_of(0).to_rfc3339(), "2000-01-01T00:00:00+00:00");
+        assert_eq!(instant_from_postgres_micros(i64::MAX), Instant::MAX_UTC);
+        assert_eq!(instant_from_postgres_micros(i64::MIN), Instant::MIN_UTC);
+        assert_eq!(instant_from_postgres_micros(i64::MAX - 1), Instant::MAX_UTC);
+        assert_eq!(
+            instant_from_postgres_micros(0).to_rfc3339(),
+            "2000-01-01T00:00:00+00:00"
+        );
     }
 }

@@ -6,7 +6,7 @@ use payments::time::Instant;
 /// Parses a `timestamptz` in ISO style and UTC, such as `2026-07-01 12:00:00.5+00`.
 ///
 /// The infinities, and years beyond our range, become the earliest or the latest instant.
-pub(super) fn instant(text: &str) -> Option<Instant> {
+pub(super) fn parse_timestamptz(text: &str) -> Option<Instant> {
     match text {
         "infinity" => return Some(Instant::MAX_UTC),
         "-infinity" => return Some(Instant::MIN_UTC),
@@ -28,7 +28,7 @@ pub(super) fn instant(text: &str) -> Option<Instant> {
 
 /// Parses a `numeric` into its digits and the number of them that follow the point. `NaN` and the
 /// infinities are not numbers.
-pub(super) fn numeric(text: &str) -> Option<(i128, u32)> {
+pub(super) fn parse_numeric(text: &str) -> Option<(i128, u32)> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let fraction = fraction.trim_end_matches('0');
     let digits = [whole, fraction].concat().parse().ok()?;
@@ -41,23 +41,26 @@ mod tests {
 
     #[test]
     fn every_time_that_postgresql_prints_is_read() {
-        let micros = |text| instant(text).map(|at| at.timestamp_micros());
+        let micros = |text| parse_timestamptz(text).map(|at| at.timestamp_micros());
         assert_eq!(micros("1970-01-01 00:00:01.5+00"), Some(1_500_000));
         assert_eq!(micros("1969-12-31 23:59:59+00"), Some(-1_000_000));
         assert_eq!(
             micros("0001-01-01 00:00:00+00 BC"),
             Some(-62_167_219_200_000_000)
         );
-        assert_eq!(instant("294276-12-31 23:59:59+00"), Some(Instant::MAX_UTC));
-        assert_eq!(instant("-infinity"), Some(Instant::MIN_UTC));
-        assert_eq!(instant("1970-01-01 00:00:00+02"), None);
+        assert_eq!(
+            parse_timestamptz("294276-12-31 23:59:59+00"),
+            Some(Instant::MAX_UTC)
+        );
+        assert_eq!(parse_timestamptz("-infinity"), Some(Instant::MIN_UTC));
+        assert_eq!(parse_timestamptz("1970-01-01 00:00:00+02"), None);
     }
 
     #[test]
     fn a_number_keeps_every_digit() {
-        assert_eq!(numeric("9999.990"), Some((999_999, 2)));
-        assert_eq!(numeric("-0.05"), Some((-5, 2)));
-        assert_eq!(numeric("30000"), Some((30_000, 0)));
-        assert_eq!(numeric("NaN"), None);
+        assert_eq!(parse_numeric("9999.990"), Some((999_999, 2)));
+        assert_eq!(parse_numeric("-0.05"), Some((-5, 2)));
+        assert_eq!(parse_numeric("30000"), Some((30_000, 0)));
+        assert_eq!(parse_numeric("NaN"), None);
     }
 }

@@ -5,71 +5,73 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::postgres::PgStore;
-use crate::reading::Given;
-use mapping::finish::{self, ColumnQuery, StatementQueries};
+use crate::reading::SqlParameter;
+use mapping::finish::{self, DryRunColumnQuery, DryRunStatementQueries};
 use mapping::{Relation, Schema};
 use monitor::store_error::StoreError;
-use rehearsal::history::{Part, Step};
-use rehearsal::writes::{Nature, PlannedColumn, PlannedRow, PlannedStep, Target};
+use rehearsal::history::{OperationRowKind, RehearsedRecoveryStep};
+use rehearsal::writes::{
+    PlannedColumn, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
+};
 
 impl PgStore {
-    /// Evaluates a step for these operations, as `Scene::inputs` describes them. Returns `None` if
+    /// Evaluates a step for these operations, as `RecoveryStepRehearsal::resume_sql_function_inputs` describes them. Returns `None` if
     /// `[finish]` does not write the step.
     ///
     /// # Errors
     /// The database does not answer. A value that it cannot compute is part of the result.
-    pub async fn planned_step(
+    pub async fn preview_recovery_step_writes(
         &self,
-        step: Step,
+        step: RehearsedRecoveryStep,
         inputs: &[Value],
-    ) -> Result<Option<PlannedStep>, StoreError> {
-        let bound = self.bound().await?;
+    ) -> Result<Option<PlannedRecoveryWrites>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
         let written = match step {
-            Step::Adopt => finish::Step::Adopt,
-            Step::Fail => finish::Step::Fail,
+            RehearsedRecoveryStep::Adopt => finish::DirectWriteAction::Adopt,
+            RehearsedRecoveryStep::Fail => finish::DirectWriteAction::Fail,
         };
-        let Some((line, statements)) = bound.schema.step_queries(written) else {
+        let Some((line, statements)) = bound.schema.dry_run_queries_for_action(written) else {
             return Ok(None);
         };
-        let given = [Given::json(&inputs)];
-        let mut planned = PlannedStep {
+        let given = [SqlParameter::json(&inputs)];
+        let mut planned = PlannedRecoveryWrites {
             line,
-            ..PlannedStep::default()
+            ..PlannedRecoveryWrites::default()
         };
-        if step == Step::Adopt {
-            planned.omitted = self.omitted_tables(&bound.schema, inputs).await;
+        if step == RehearsedRecoveryStep::Adopt {
+            planned.omitted = self.event_tables_not_written(&bound.schema, inputs).await;
         }
         for statement in statements {
             planned
                 .rows
-                .push(self.planned_row(statement, &given).await?);
+                .push(self.preview_written_row(statement, &given).await?);
         }
         Ok(Some(planned))
     }
 
-    /// The first mistake in `[finish]`, with its line.
-    pub async fn finish_mistake(&self) -> Result<Option<String>, StoreError> {
+    /// Returns the first mistake in the table mapping's `[finish]` section, with its line number.
+    pub async fn finish_section_error(&self) -> Result<Option<String>, StoreError> {
         Ok(self
-            .bound()
+            .get_or_inspect_database()
             .await?
             .schema
-            .finish_mistake()
+            .direct_write_config_error()
             .map(str::to_owned))
     }
 
-    async fn planned_row(
+    async fn preview_written_row(
         &self,
-        statement: StatementQueries,
-        given: &[Given],
+        statement: DryRunStatementQueries,
+        given: &[SqlParameter],
     ) -> Result<PlannedRow, StoreError> {
         let target = match statement.target {
-            finish::Target::Update(Relation::IdempotencyKeys) => Target::Update(Part::Record),
-            finish::Target::Update(Relation::Orders) => Target::Update(Part::Order),
-            finish::Target::Update(_) => Target::Update(Part::Payment),
-            finish::Target::InsertPayment => Target::InsertPayment,
-            finish::Target::Insert(_) => Target::Insert(match &statement.service_rows {
+            finish::WriteTarget::Update(Relation::IdempotencyKeys) => PlannedWriteTarget::Update(OperationRowKind::Record),
+            finish::WriteTarget::Update(Relation::Orders) => PlannedWriteTarget::Update(OperationRowKind::Order),
+            finish::WriteTarget::Update(_) => PlannedWriteTarget::Update(OperationRowKind::Payment),
+            finish::WriteTarget::InsertPayment => PlannedWriteTarget::InsertPayment,
+            finish::WriteTarget::Insert(_) => PlannedWriteTarget::Insert(match &statement.service_rows {
                 Some(query) => self
-                    .document(query, given)
+                    .fetch_json_document(query, given)
                     .await
                     .map_err(|why| why.to_string()),
                 None => Err(
@@ -80,13 +82,13 @@ impl PgStore {
         };
         let mut columns = Vec::new();
         for column in statement.columns {
-            let values = match self.document(&column.values, given).await {
+            let values = match self.fetch_json_document(&column.values, given).await {
                 Ok(values) => Ok(values),
                 Err(why @ StoreError::Database { .. }) => Err(why.to_string()),
                 Err(why) => return Err(why),
             };
             columns.push(PlannedColumn {
-                nature: nature(&column),
+                nature: classify_column_value(&column),
                 name: column.name,
                 values,
             });
@@ -99,20 +101,31 @@ impl PgStore {
         })
     }
 
-    /// The mapped tables of events that `[finish.adopt]` adds no row to, each with whether the service added one for each payment.
-    async fn omitted_tables(&self, schema: &Schema, inputs: &[Value]) -> Vec<(String, Vec<bool>)> {
+    /// Returns the mapped event tables to which `[finish.adopt]` adds no row. Each comes with whether the service
+    /// itself added a row for each payment.
+    async fn event_tables_not_written(
+        &self,
+        schema: &Schema,
+        inputs: &[Value],
+    ) -> Vec<(String, Vec<bool>)> {
         let payment = |input: &Value| Some(input.get("payment_id")?.as_str()?.to_owned());
-        let given = [Given::Texts(inputs.iter().filter_map(payment).collect())];
-        let statements = finish::statements(schema, finish::Step::Adopt);
+        let given = [SqlParameter::Texts(
+            inputs.iter().filter_map(payment).collect(),
+        )];
+        let statements = finish::direct_write_statements(schema, finish::DirectWriteAction::Adopt);
         let mut omitted = Vec::new();
         for relation in [Relation::Outbox, Relation::Transitions] {
             let table = schema.mapping().tables.get(&relation);
             let table = table.filter(|table| statements.iter().all(|one| one.table != table.from));
-            let Some((table, query)) = table.zip(schema.rehearsal_query(relation.as_str()).ok())
+            let Some((table, query)) =
+                table.zip(schema.render_dry_run_query(relation.as_str()).ok())
             else {
                 continue;
             };
-            let found: Vec<String> = self.documents(&query, &given).await.unwrap_or_default();
+            let found: Vec<String> = self
+                .fetch_rehearsal_rows(&query, &given)
+                .await
+                .unwrap_or_default();
             let found: BTreeSet<String> = found.into_iter().collect();
             let has_row = |input| payment(input).is_some_and(|id| found.contains(&id));
             omitted.push((table.from.clone(), inputs.iter().map(has_row).collect()));
@@ -121,14 +134,14 @@ impl PgStore {
     }
 }
 
-fn nature(column: &ColumnQuery) -> Nature {
+fn classify_column_value(column: &DryRunColumnQuery) -> PlannedValueKind {
     if column.is_about_resume {
-        Nature::AboutResume
+        PlannedValueKind::AboutResume
     } else if column.needs_charge {
-        Nature::NeedsCharge
+        PlannedValueKind::NeedsCharge
     } else if column.has_generated_id {
-        Nature::HasGeneratedId
+        PlannedValueKind::HasGeneratedId
     } else {
-        Nature::Exact
+        PlannedValueKind::Exact
     }
 }

@@ -1,14 +1,15 @@
 //! Adds the results of look-ups to a case.
 
-use super::file::MOST_ITEMS;
+use super::file::MAX_LIST_ITEMS_PER_ROW;
 use super::{Case, Charge};
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
 use payments::ids::RecordId;
 
 impl Case {
-    /// Adds a look-up that was made for one of the case's keys; see [`Self::add_evidence`].
-    pub fn add_look_up(&mut self, id: &RecordId, evidence: &Evidence) {
-        self.add_evidence(evidence);
+    /// Adds a provider look-up that was made for one of the support case's idempotency keys; see
+    /// [`Self::add_charges_from_lookup`].
+    pub fn add_provider_lookup_for_key(&mut self, id: &RecordId, evidence: &Evidence) {
+        self.add_charges_from_lookup(evidence);
         let answered = match &evidence.outcome {
             LookupOutcome::Found {
                 unanswered: None, ..
@@ -32,9 +33,9 @@ impl Case {
         }
     }
 
-    /// Adds the charges of a look-up, keeping the newest state of each. A look-up that failed or
-    /// may have missed a charge does not make an absent source present.
-    pub fn add_evidence(&mut self, evidence: &Evidence) {
+    /// Adds the charges that a provider look-up found, keeping the newest state of each. A look-up that failed or may
+    /// have missed a charge does not turn missing provider evidence into an empty list.
+    pub fn add_charges_from_lookup(&mut self, evidence: &Evidence) {
         match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {
                 let charges = self.charges.get_or_insert_default();
@@ -46,7 +47,11 @@ impl Case {
                     let position = charges
                         .iter()
                         .position(|known| known.provider_ref == charge.provider_ref)
-                        .or_else(|| charges.iter().position(|known| is_renamed(known, &charge)));
+                        .or_else(|| {
+                            charges
+                                .iter()
+                                .position(|known| is_same_charge_with_new_id(known, &charge))
+                        });
                     match position.and_then(|position| charges.get_mut(position)) {
                         // Look-ups for two keys of one order may both have found the charge. Keep
                         // the newer result.
@@ -73,12 +78,15 @@ impl Case {
 
 /// Whether two look-ups saw one charge before and after it got its id. Until it is paid, some providers
 /// name a payment only by our reference, which stays as an alias.
-fn is_renamed(one: &Charge, other: &Charge) -> bool {
+fn is_same_charge_with_new_id(one: &Charge, other: &Charge) -> bool {
     let became = |earlier: &Charge, later: &Charge| {
         earlier.asked_at < later.asked_at
             && earlier.aliases.is_empty()
             && matches!(earlier.class, Some(Class::Open | Class::Pending))
-            && earlier.provider_ref.as_ref().is_some_and(|id| later.is(id))
+            && earlier
+                .provider_ref
+                .as_ref()
+                .is_some_and(|id| later.has_id(id))
     };
     became(one, other) || became(other, one)
 }
@@ -105,7 +113,7 @@ impl From<&Observed> for Charge {
                 .details
                 .refunds
                 .iter()
-                .take(MOST_ITEMS)
+                .take(MAX_LIST_ITEMS_PER_ROW)
                 .cloned()
                 .collect(),
             dispute: seen.details.dispute,
@@ -114,7 +122,7 @@ impl From<&Observed> for Charge {
                 .details
                 .caveats
                 .iter()
-                .take(MOST_ITEMS)
+                .take(MAX_LIST_ITEMS_PER_ROW)
                 .cloned()
                 .collect(),
             refund_visibility: seen.details.refund_visibility,

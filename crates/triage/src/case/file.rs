@@ -9,15 +9,15 @@ use serde_path_to_error::{Deserializer, Track};
 
 use super::Case;
 
-/// The maximum number of rows in one table.
-pub const MOST_ROWS: usize = 10_000;
-/// The maximum length of one text in bytes. Ids and sentences are far shorter.
-pub const LONGEST_TEXT: usize = 16 * 1024;
+/// The maximum number of rows in one table of an evidence bundle.
+pub const MAX_ROWS_PER_TABLE: usize = 10_000;
+/// The maximum length of one string in an evidence bundle, in bytes. Ids and sentences are far shorter.
+pub const MAX_TEXT_BYTES: usize = 16 * 1024;
 /// The maximum number of items in a list within a row, such as the aliases of a charge.
-pub(super) const MOST_ITEMS: usize = 20;
-/// The maximum number of unknown names that are reported individually.
-const MOST_REPORTED: usize = 20;
-const EVIDENCE: [&str; 7] = [
+pub(super) const MAX_LIST_ITEMS_PER_ROW: usize = 20;
+/// The maximum number of unknown table and field names in an evidence bundle that are reported individually.
+const MAX_REPORTED_UNKNOWN_NAMES: usize = 20;
+const EVIDENCE_TABLE_NAMES: [&str; 7] = [
     "request",
     "record",
     "payment",
@@ -27,37 +27,38 @@ const EVIDENCE: [&str; 7] = [
     "settlement",
 ];
 
-/// A case, and the unknown names in its document.
+/// A parsed support case, and warnings about the unknown names in its file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FromFile {
+pub struct ParsedSupportCaseFile {
     pub case: Case,
-    /// A sentence for each name that was ignored, and for each class that is not known.
+    /// A warning for each table or field name that was ignored, and for each charge state that is not known.
     pub passed_over: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NoCase {
+pub enum SupportCaseParseError {
     #[error(
         "the bundle is empty: it has no evidence table ([[request]], [[payment]], \
          [[charge]], …){0}",
         .passed_over.first().map(|reported| format!(". {reported}")).unwrap_or_default()
     )]
     Empty {
-        /// The names that were ignored. One may be a misspelt table.
+        /// The unknown table and field names that were ignored. One may be a misspelt table.
         passed_over: Vec<String>,
     },
     /// A value has the wrong type or size.
     #[error("{place}: {why}")]
     Wrong {
-        /// Table, row (counted from 1) and field.
+        /// The position of the wrong value: its table, row (counted from 1) and field.
         place: String,
         /// The expected and the actual value.
         why: String,
     },
 }
 
-/// Names the charges whose class is not known. They count as not final, which changes the verdict.
-fn unknown_classes(document: &Value) -> Vec<String> {
+/// Returns a warning for each charge whose `class` is not a known state. Such charges count as not final, which changes
+/// the verdict.
+fn unknown_charge_state_warnings(document: &Value) -> Vec<String> {
     let charges = document.get("charge").and_then(Value::as_array);
     let unknown = |(nth, charge): (usize, &Value)| {
         let word = charge.get("class")?.as_str()?;
@@ -66,43 +67,48 @@ fn unknown_classes(document: &Value) -> Vec<String> {
                 "Not known: {} has the class {:?}, so it counts as not final. The classes are \
                  succeeded, authorised, pending, open, failed, reversed, refunding, disputed and \
                  charged_back.",
-                place(&["charge", &nth.to_string()]),
-                short(word)
+                describe_document_position(&["charge", &nth.to_string()]),
+                truncate_for_message(word)
             )
         })
     };
     let charges = charges.into_iter().flatten().enumerate();
-    charges.filter_map(unknown).take(MOST_REPORTED).collect()
+    charges
+        .filter_map(unknown)
+        .take(MAX_REPORTED_UNKNOWN_NAMES)
+        .collect()
 }
 
 /// Reads a case from a document.
 ///
 /// # Errors
 /// Fails if the document has no evidence, or if a value has the wrong type or size.
-pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
+pub fn parse_support_case_document(
+    mut document: Value,
+) -> Result<ParsedSupportCaseFile, SupportCaseParseError> {
     let Some(tables) = document.as_object_mut() else {
-        return Err(NoCase::Wrong {
-            place: place(&[]),
+        return Err(SupportCaseParseError::Wrong {
+            place: describe_document_position(&[]),
             why: "expected an object with named tables".to_owned(),
         });
     };
     // Test cases keep their expected result here. It is not evidence.
     tables.remove("expect");
-    check_size(&document, &mut Vec::new())?;
-    let has_evidence = EVIDENCE
+    check_size_limits(&document, &mut Vec::new())?;
+    let has_evidence = EVIDENCE_TABLE_NAMES
         .iter()
         .any(|table| document.get(table).is_some_and(|rows| !rows.is_null()));
-    let (mut passed_over, mut more) = (unknown_classes(&document), 0_usize);
+    let (mut passed_over, mut more) = (unknown_charge_state_warnings(&document), 0_usize);
     let mut track = Track::new();
     let read =
         serde_ignored::deserialize(Deserializer::new(document, &mut track), |path: Path<'_>| {
-            if passed_over.len() < MOST_REPORTED {
+            if passed_over.len() < MAX_REPORTED_UNKNOWN_NAMES {
                 let path = path.to_string();
                 let mut names: Vec<&str> = path.split('.').filter(|name| *name != "?").collect();
-                let name = short(names.pop().unwrap_or_default());
+                let name = truncate_for_message(names.pop().unwrap_or_default());
                 passed_over.push(format!(
                     "Ignored: {} has {name}, which is not a known name.",
-                    place(&names)
+                    describe_document_position(&names)
                 ));
             } else {
                 more = more.saturating_add(1);
@@ -111,13 +117,13 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
     let case = read.map_err(|error: serde_json::Error| {
         let path = track.path().to_string().replace(['[', ']'], ".");
         let names: Vec<&str> = path.split('.').filter(|name| !name.is_empty()).collect();
-        let mut why = short(&error.to_string());
+        let mut why = truncate_for_message(&error.to_string());
         // Only times are parsed from a text.
         if why.contains("input") {
             why.push_str(" (expected a time with its zone, such as 2026-03-02T09:00:00Z)");
         }
-        NoCase::Wrong {
-            place: place(&names),
+        SupportCaseParseError::Wrong {
+            place: describe_document_position(&names),
             why,
         }
     })?;
@@ -125,37 +131,37 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
         passed_over.push(format!("Ignored: {more} more unknown names."));
     }
     if has_evidence {
-        Ok(FromFile { case, passed_over })
+        Ok(ParsedSupportCaseFile { case, passed_over })
     } else {
-        Err(NoCase::Empty { passed_over })
+        Err(SupportCaseParseError::Empty { passed_over })
     }
 }
 
 /// Rejects texts and lists that exceed the size limits.
-fn check_size<'v>(
+fn check_size_limits<'v>(
     value: &'v Value,
     path: &mut Vec<std::borrow::Cow<'v, str>>,
-) -> Result<(), NoCase> {
+) -> Result<(), SupportCaseParseError> {
     let refuse = |path: &[std::borrow::Cow<'v, str>], why: String| {
         let names: Vec<&str> = path.iter().map(AsRef::as_ref).collect();
-        Err(NoCase::Wrong {
-            place: place(&names),
+        Err(SupportCaseParseError::Wrong {
+            place: describe_document_position(&names),
             why,
         })
     };
     match value {
-        Value::String(text) if text.len() > LONGEST_TEXT => refuse(
+        Value::String(text) if text.len() > MAX_TEXT_BYTES => refuse(
             path,
             format!(
-                "the text is {} bytes long, and the limit is {LONGEST_TEXT}",
+                "the text is {} bytes long, and the limit is {MAX_TEXT_BYTES}",
                 text.len()
             ),
         ),
         Value::Array(items) => {
             let most = if path.len() > 1 {
-                MOST_ITEMS
+                MAX_LIST_ITEMS_PER_ROW
             } else {
-                MOST_ROWS
+                MAX_ROWS_PER_TABLE
             };
             if items.len() > most {
                 return refuse(
@@ -169,14 +175,14 @@ fn check_size<'v>(
             }
             items.iter().enumerate().try_for_each(|(nth, item)| {
                 path.push(nth.to_string().into());
-                let checked = check_size(item, path);
+                let checked = check_size_limits(item, path);
                 path.pop();
                 checked
             })
         }
         Value::Object(fields) => fields.iter().try_for_each(|(name, field)| {
             path.push(name.as_str().into());
-            let checked = check_size(field, path);
+            let checked = check_size_limits(field, path);
             path.pop();
             checked
         }),
@@ -185,26 +191,26 @@ fn check_size<'v>(
 }
 
 /// Describes a position in the document, given the names and indexes that lead to it.
-fn place(names: &[&str]) -> String {
+fn describe_document_position(names: &[&str]) -> String {
     let row = |nth: &str| {
         nth.parse::<usize>()
             .map_or_else(|_| nth.to_owned(), |nth| nth.saturating_add(1).to_string())
     };
     match names {
         [] | ["?"] => "the whole document".to_owned(),
-        [field] => format!("field {}", short(field)),
-        [table, nth] => format!("[[{}]] row {}", short(table), row(nth)),
+        [field] => format!("field {}", truncate_for_message(field)),
+        [table, nth] => format!("[[{}]] row {}", truncate_for_message(table), row(nth)),
         [table, nth, field, ..] => format!(
             "[[{}]] row {}, field {}",
-            short(table),
+            truncate_for_message(table),
             row(nth),
-            short(field)
+            truncate_for_message(field)
         ),
     }
 }
 
 /// Truncates a text so that it fits into a message.
-fn short(text: &str) -> String {
+fn truncate_for_message(text: &str) -> String {
     let mut start: String = text.chars().take(160).collect();
     if start.len() < text.len() {
         start.push('…');
@@ -212,7 +218,8 @@ fn short(text: &str) -> String {
     start
 }
 
-/// The case as JSON, customers masked. The same case gives the same text, and it ends with a line end.
-pub fn to_json(case: &Case) -> Result<String, serde_json::Error> {
-    serde_json::to_string_pretty(&case.clone().masked()).map(|text| text + "\n")
+/// Returns the support case as JSON, with customers masked and a final newline. The same case always gives the same
+/// text.
+pub fn case_to_masked_json(case: &Case) -> Result<String, serde_json::Error> {
+    serde_json::to_string_pretty(&case.clone().with_personal_data_masked()).map(|text| text + "\n")
 }

@@ -5,13 +5,13 @@ use std::borrow::Cow;
 use super::Case;
 use payments::calibration::Calibration;
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 
 /// Masks personal data in ids. Equal ids stay equal.
 macro_rules! hide_ids {
     ($masks:ident: $($type:ident $id:expr),* $(,)?) => {$(
         if let Some(id) = &mut $id
-            && let Cow::Owned(hidden) = $masks.hide_in_id(id.as_str())
+            && let Cow::Owned(hidden) = $masks.mask_personal_data_in_id(id.as_str())
         {
             *id = $type::new(hidden);
         }
@@ -22,9 +22,10 @@ impl Case {
     /// Returns the case with its customers masked. Each customer gets a distinct mask, and masking
     /// twice changes nothing.
     #[must_use]
-    pub fn masked(mut self) -> Self {
-        let mut masks = Masks::default();
-        self.texts().for_each(|text| masks.keep(text));
+    pub fn with_personal_data_masked(mut self) -> Self {
+        let mut masks = SensitiveDataMasker::default();
+        self.texts_with_mask_placeholders()
+            .for_each(|text| masks.reserve_existing_mask_numbers(text));
         let mut customers: Vec<(String, String)> = Vec::new();
         for customer in self
             .payments
@@ -32,7 +33,7 @@ impl Case {
             .flatten()
             .filter_map(|row| row.customer.as_mut())
         {
-            let mask = masks.customer(customer);
+            let mask = masks.mask_customer_id(customer);
             let known = std::mem::replace(customer, mask.clone());
             if known != mask {
                 customers.push((known, mask));
@@ -43,7 +44,9 @@ impl Case {
         customers.dedup();
         // The search term may be a bare customer id, which no pattern matches.
         for text in [&mut self.about, &mut self.asked].into_iter().flatten() {
-            *text = masks.hide(&without(text, &customers)).into_owned();
+            *text = masks
+                .mask_text(&mask_customer_ids(text, &customers))
+                .into_owned();
         }
         let message = self
             .transitions
@@ -56,14 +59,16 @@ impl Case {
             .flatten()
             .filter_map(|request| request.path.as_mut());
         for text in message.chain(paths) {
-            *text = masks.hide(&without(text, &customers)).into_owned();
+            *text = masks
+                .mask_text(&mask_customer_ids(text, &customers))
+                .into_owned();
         }
-        self.hide_ids(&mut masks);
+        self.mask_personal_data_in_ids(&mut masks);
         self
     }
 
-    /// Returns every text that may already contain a mask.
-    fn texts(&self) -> impl Iterator<Item = &str> {
+    /// Returns every text of the support case that may already contain a placeholder for masked data.
+    fn texts_with_mask_placeholders(&self) -> impl Iterator<Item = &str> {
         let customers = self
             .payments
             .iter()
@@ -95,14 +100,14 @@ impl Case {
         customers.chain(message).chain(paths).chain(ids).chain(head)
     }
 
-    fn hide_ids(&mut self, masks: &mut Masks) {
+    fn mask_personal_data_in_ids(&mut self, masks: &mut SensitiveDataMasker) {
         for message in &mut self.cut {
-            *message = masks.hide(message).into_owned();
+            *message = masks.mask_text(message).into_owned();
         }
         for id in self.found.iter_mut().chain(&mut self.not_asked) {
             *id = RecordId::new(
-                masks.hide_in_id(id.scope.as_str()),
-                masks.hide_in_id(id.key.as_str()),
+                masks.mask_personal_data_in_id(id.scope.as_str()),
+                masks.mask_personal_data_in_id(id.key.as_str()),
             );
         }
         for row in self.requests.iter_mut().flatten() {
@@ -115,7 +120,7 @@ impl Case {
         for nearby in &mut self.nearby {
             nearby.payment.customer = None;
             for charge in &mut nearby.charges {
-                *charge = ProviderRef::new(masks.hide_in_id(charge.as_str()));
+                *charge = ProviderRef::new(masks.mask_personal_data_in_id(charge.as_str()));
             }
         }
         let nearby = self.nearby.iter_mut().map(|nearby| &mut nearby.payment);
@@ -137,12 +142,12 @@ impl Case {
             row.warning = row
                 .warning
                 .take()
-                .map(|warning| masks.hide(&warning).into_owned());
+                .map(|warning| masks.mask_text(&warning).into_owned());
             for text in [&mut row.reference, &mut row.dashboard]
                 .into_iter()
                 .flatten()
             {
-                *text = masks.hide_in_id(text).into_owned();
+                *text = masks.mask_personal_data_in_id(text).into_owned();
             }
         }
         for row in self.webhooks.iter_mut().flatten() {
@@ -163,13 +168,13 @@ impl Case {
                 .flatten()
                 .flat_map(|row| &mut row.aliases),
         ) {
-            *alias = ProviderRef::new(masks.hide_in_id(alias.as_str()));
+            *alias = ProviderRef::new(masks.mask_personal_data_in_id(alias.as_str()));
         }
         for row in &mut self.steps {
             row.instruction = row
                 .instruction
                 .take()
-                .map(|text| masks.hide_in_id(&text).into_owned());
+                .map(|text| masks.mask_personal_data_in_id(&text).into_owned());
             hide_ids!(masks: Scope row.scope, Key row.key, ProviderRef row.unknown_id);
             let texts = [
                 &mut row.why,
@@ -177,22 +182,23 @@ impl Case {
                 &mut row.unknown_id_because,
             ];
             for text in texts.into_iter().flatten() {
-                *text = masks.hide(text).into_owned();
+                *text = masks.mask_text(text).into_owned();
             }
         }
         if let Some(Calibration::Failed { why }) = &mut self.calibration {
-            *why = masks.hide(why).into_owned();
+            *why = masks.mask_text(why).into_owned();
         }
     }
 }
 
 /// Replaces customer ids with their masks. An id of one or two characters is replaced only as a
 /// whole word.
-fn without(text: &str, customers: &[(String, String)]) -> String {
+fn mask_customer_ids(text: &str, customers: &[(String, String)]) -> String {
     let mut text = text.to_owned();
     for (customer, mask) in customers {
         if customer.chars().count() >= 3 {
-            text = outside_masks(&text, |part| part.replace(customer.as_str(), mask));
+            text =
+                edit_text_outside_placeholders(&text, |part| part.replace(customer.as_str(), mask));
         } else if !customer.is_empty() {
             let alone = |part: &str| {
                 let words = part.split_inclusive(|c: char| !c.is_alphanumeric());
@@ -205,14 +211,15 @@ fn without(text: &str, customers: &[(String, String)]) -> String {
                     })
                     .collect()
             };
-            text = outside_masks(&text, alone);
+            text = edit_text_outside_placeholders(&text, alone);
         }
     }
     text
 }
 
-/// Changes a text, and leaves the masks in it as they are: a customer may be called `customer`.
-fn outside_masks(text: &str, change: impl Fn(&str) -> String) -> String {
+/// Applies `change` to the parts of a text outside placeholders such as `<customer 1>`. The placeholders are left as
+/// they are, because a customer may be called `customer`.
+fn edit_text_outside_placeholders(text: &str, change: impl Fn(&str) -> String) -> String {
     let mut done = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("<customer ") {

@@ -3,44 +3,46 @@
 //! The recovery table answers another question: whether a row may be changed. That takes more proof than telling a
 //! customer that a checkout of last week took nothing.
 
-use super::{KeyFile, latest_answer};
-use crate::case::{AttemptState, Case, RecordStep};
+use super::{KeyRecordAndLookups, latest_lookup_with_response};
+use crate::case::{Case, RecordRecoveryStep, UnpaidAttemptState};
 use crate::verdict::Next;
 use payments::calibration::Calibration;
 use payments::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed};
 use payments::payment::PaymentStatus;
-use payments::policy::{Policy, ProviderTerms};
+use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::Step;
 use payments::time::{Instant, Seconds, age};
 
 /// A customer who has done nothing for this long has left the checkout.
-const ABANDONED_AFTER: Seconds = Seconds(3_600);
+const CHECKOUT_ABANDONED_AFTER: Seconds = Seconds(3_600);
 
-/// One operation with a fresh, calibrated look-up that shows no money for it.
-pub(super) struct Unpaid<'a> {
+/// A payment attempt for which a fresh provider look-up, tested against known payments, shows that no money was taken.
+pub(super) struct UnpaidAttempt<'a> {
     detail: &'a RecordDetail,
     latest: &'a Evidence,
     policy: &'a Policy,
-    terms: ProviderTerms,
-    /// Its own charges, and those of its order that no other payment stores.
+    terms: ProviderGuarantees,
+    /// The operation's own charges, and those of its order that no other payment stores.
     charges: Vec<&'a Observed>,
-    /// Whether a service may send it again. Only the recovery table ends such an operation.
+    /// Whether the service may still retry this payment attempt. Only the recovery table's rules can end such an
+    /// attempt.
     may_be_retried: bool,
 }
 
-impl<'a> Unpaid<'a> {
-    /// Returns `None` when money moved or still may, or when the evidence is too weak to say.
-    pub(super) fn find(
+impl<'a> UnpaidAttempt<'a> {
+    /// Returns the unpaid attempt of a key, or `None` if money moved or still may, or if the evidence is too weak to
+    /// say.
+    pub(super) fn from_evidence(
         case: &Case,
-        key: &KeyFile<'a>,
+        key: &KeyRecordAndLookups<'a>,
         policy: &'a Policy,
-        terms: ProviderTerms,
+        terms: ProviderGuarantees,
         now: Instant,
     ) -> Option<Self> {
         let detail = key.detail?;
         let record = &detail.record;
-        let latest = latest_answer(key)?;
+        let latest = latest_lookup_with_response(key)?;
         let is_calibrated = matches!(
             latest.calibration(),
             Some(Calibration::Confirmed | Calibration::NoPaidRows)
@@ -62,15 +64,20 @@ impl<'a> Unpaid<'a> {
         let charges: Vec<&Observed> = latest
             .charges()
             .iter()
-            .filter(|hit| concerns(hit, detail))
+            .filter(|hit| may_belong_to_attempt(hit, detail))
             .collect();
         let took_nothing = |hit: &&Observed| matches!(hit.class, Class::Failed | Class::Open);
         let stored = record.provider_ref.as_ref();
-        let knows_stored_id = stored.is_none_or(|id| charges.iter().any(|hit| hit.is(id)));
+        let knows_stored_id =
+            stored.is_none_or(|id| charges.iter().any(|hit| hit.is_known_by_id(id)));
         if !charges.iter().all(took_nothing) || !knows_stored_id {
             return None;
         }
-        let has_record = case.records.iter().flatten().any(|row| row.is_of(key.id));
+        let has_record = case
+            .records
+            .iter()
+            .flatten()
+            .any(|row| row.belongs_to_record(key.id));
         Some(Self {
             detail,
             latest,
@@ -81,81 +88,86 @@ impl<'a> Unpaid<'a> {
         })
     }
 
-    /// Notes the state of the attempt in `step`, and replaces a next step that would lead nowhere.
-    pub(super) fn apply(&self, decided: &Step, step: &mut RecordStep) {
+    /// Records in `step` whether the payment attempt is over or can still be paid, and replaces a recommended action
+    /// that would lead nowhere.
+    pub(super) fn update_recommended_action(&self, decided: &Step, step: &mut RecordRecoveryStep) {
         let open = self.charges.iter().find(|hit| hit.class == Class::Open);
         if matches!(
             decided,
             Step::FinishAsFailed { .. } | Step::FinishAsNotCharged
         ) {
-            step.attempt = Some(AttemptState::Over);
+            step.attempt = Some(UnpaidAttemptState::Over);
         } else if self.may_be_retried {
-            step.attempt = open.map(|_| AttemptState::Payable);
-            let is_abandoned = |open: &&Observed| self.latest.started_at > self.abandoned_at(open);
+            step.attempt = open.map(|_| UnpaidAttemptState::Payable);
+            let is_abandoned =
+                |open: &&Observed| self.latest.started_at > self.checkout_abandoned_at(open);
             if step.next == Some(Next::Wait) && open.is_some_and(is_abandoned) {
-                replace(step, Some(Next::Escalate), None, None);
+                set_recommended_action(step, Some(Next::Escalate), None, None);
             }
         } else if let Some(open) = open {
-            self.apply_to_open(open, step);
-        } else if self.is_complete() {
-            self.apply_to_ended(step);
+            self.advise_on_open_checkout(open, step);
+        } else if self.is_lookup_complete() {
+            self.advise_on_ended_checkout(step);
         }
     }
 
-    fn apply_to_open(&self, open: &Observed, step: &mut RecordStep) {
+    fn advise_on_open_checkout(&self, open: &Observed, step: &mut RecordRecoveryStep) {
         let was_declined =
             |hit: &&Observed| hit.class == Class::Failed || hit.details.declined_because.is_some();
-        if self.is_failed() && self.is_complete() && self.charges.iter().all(was_declined) {
-            return end(step);
+        if self.is_payment_failed()
+            && self.is_lookup_complete()
+            && self.charges.iter().all(was_declined)
+        {
+            return mark_attempt_not_charged(step);
         }
-        let abandoned_at = self.abandoned_at(open);
-        step.attempt = Some(AttemptState::Payable);
-        if self.latest.started_at > abandoned_at || self.is_failed() {
-            replace(step, Some(Next::Escalate), None, None);
+        let abandoned_at = self.checkout_abandoned_at(open);
+        step.attempt = Some(UnpaidAttemptState::Payable);
+        if self.latest.started_at > abandoned_at || self.is_payment_failed() {
+            set_recommended_action(step, Some(Next::Escalate), None, None);
         } else {
             let why = "The customer may still be in the checkout.";
-            replace(step, Some(Next::Wait), Some(why), Some(abandoned_at));
+            set_recommended_action(step, Some(Next::Wait), Some(why), Some(abandoned_at));
         }
     }
 
-    fn abandoned_at(&self, open: &Observed) -> Instant {
+    fn checkout_abandoned_at(&self, open: &Observed) -> Instant {
         let changed_at = self.detail.record.changed_at;
-        ABANDONED_AFTER.after(open.created_at.map_or(changed_at, |at| at.max(changed_at)))
+        CHECKOUT_ABANDONED_AFTER.after(open.created_at.map_or(changed_at, |at| at.max(changed_at)))
     }
 
-    fn apply_to_ended(&self, step: &mut RecordStep) {
-        let settles_at = self.settles_at();
+    fn advise_on_ended_checkout(&self, step: &mut RecordRecoveryStep) {
+        let settles_at = self.all_charges_visible_at();
         let knows_the_account = self.latest.calibration() == Some(Calibration::Confirmed)
             || self
                 .latest
                 .charges()
                 .iter()
-                .any(|hit| is_tied(hit, self.detail));
+                .any(|hit| belongs_to_payment_or_order(hit, self.detail));
         if self.latest.started_at <= settles_at {
-            if !self.is_failed() {
+            if !self.is_payment_failed() {
                 let why = "The provider shows no payment so far, but the checkout is recent.";
-                replace(step, Some(Next::Wait), Some(why), Some(settles_at));
+                set_recommended_action(step, Some(Next::Wait), Some(why), Some(settles_at));
             }
         } else if knows_the_account {
-            end(step);
+            mark_attempt_not_charged(step);
         } else if step.not_charged != Some(true) {
             let why = "The provider found no charge, but there is no paid payment with which to test \
              the API key and account. Look for the charge in the provider's dashboard.";
-            replace(step, Some(Next::Escalate), Some(why), None);
+            set_recommended_action(step, Some(Next::Escalate), Some(why), None);
         }
     }
 
-    /// The time after which a look-up shows every charge that the attempt can have made.
-    fn settles_at(&self) -> Instant {
+    /// Returns the time after which a provider look-up shows every charge that this payment attempt can have made.
+    fn all_charges_visible_at(&self) -> Instant {
         let record = &self.detail.record;
         let has_final_no = self
             .charges
             .iter()
-            .any(|hit| hit.owner(self.detail) == ChargeOwner::ThisPayment);
+            .any(|hit| hit.owning_payment_or_order(self.detail) == ChargeOwner::ThisPayment);
         let last_sign = if has_final_no {
             record.changed_at
         } else {
-            ABANDONED_AFTER.after(record.changed_at)
+            CHECKOUT_ABANDONED_AFTER.after(record.changed_at)
         };
         let by_policy = self
             .policy
@@ -171,12 +183,12 @@ impl<'a> Unpaid<'a> {
             .after(self.terms.settle.after(last_attempt))
     }
 
-    fn is_failed(&self) -> bool {
+    fn is_payment_failed(&self) -> bool {
         self.detail.record.payment_status == Some(PaymentStatus::Failed)
     }
 
-    /// Whether the look-up could not have missed a charge.
-    fn is_complete(&self) -> bool {
+    /// Whether the provider look-up could not have missed a charge.
+    fn is_lookup_complete(&self) -> bool {
         matches!(
             self.latest.outcome,
             LookupOutcome::NotFound {
@@ -191,36 +203,41 @@ impl<'a> Unpaid<'a> {
     }
 }
 
-fn is_tied(hit: &Observed, detail: &RecordDetail) -> bool {
+fn belongs_to_payment_or_order(hit: &Observed, detail: &RecordDetail) -> bool {
     matches!(
-        hit.owner(detail),
+        hit.owning_payment_or_order(detail),
         ChargeOwner::ThisPayment | ChargeOwner::ThisOrder
     )
 }
 
-/// Whether the charge may be the outcome of this attempt. The verdict handles unattributed charges
-/// separately.
-fn concerns(hit: &Observed, detail: &RecordDetail) -> bool {
-    match hit.owner(detail) {
+/// Whether the charge may be the outcome of this payment attempt. The verdict separately handles charges that no id
+/// links to a payment.
+fn may_belong_to_attempt(hit: &Observed, detail: &RecordDetail) -> bool {
+    match hit.owning_payment_or_order(detail) {
         ChargeOwner::ThisPayment | ChargeOwner::Contested { .. } => true,
         ChargeOwner::ThisOrder => !detail.siblings.iter().any(|sibling| {
             sibling
                 .provider_ref
                 .as_ref()
-                .is_some_and(|stored| hit.is(stored))
+                .is_some_and(|stored| hit.is_known_by_id(stored))
                 || hit.reference.as_ref() == Some(&sibling.payment)
         }),
         ChargeOwner::Another { .. } | ChargeOwner::Unnamed => false,
     }
 }
 
-fn end(step: &mut RecordStep) {
-    step.attempt = Some(AttemptState::Over);
+fn mark_attempt_not_charged(step: &mut RecordRecoveryStep) {
+    step.attempt = Some(UnpaidAttemptState::Over);
     step.not_charged = Some(true);
-    replace(step, None, None, None);
+    set_recommended_action(step, None, None, None);
 }
 
-fn replace(step: &mut RecordStep, next: Option<Next>, why: Option<&str>, at: Option<Instant>) {
+fn set_recommended_action(
+    step: &mut RecordRecoveryStep,
+    next: Option<Next>,
+    why: Option<&str>,
+    at: Option<Instant>,
+) {
     step.next = next;
     step.why = why.map(str::to_owned);
     step.look_again = at;

@@ -2,44 +2,45 @@
 
 use std::collections::BTreeSet;
 
-use super::KeyFile;
+use super::KeyRecordAndLookups;
 use crate::case::{Case, Charge};
-use crate::verdict::contains_case_key;
+use crate::verdict::contains_known_idempotency_key;
 use payments::evidence::{ChargeOwner, Evidence, Observed};
 use payments::ids::{OrderId, ProviderRef};
-use payments::spelling::{Spelling, same_order};
+use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Attribution {
-    /// An id ties it to a row of the case, or names the order that it belongs to.
+enum ChargeLinkToSupportCase {
+    /// An id ties the charge to a row of the case, or names the order that the charge belongs to.
     Tied,
-    /// The database shows that it belongs to a payment outside the case.
+    /// The database shows that the charge belongs to a payment outside the case.
     Foreign,
     Unattributed,
 }
 
 /// Moves unattributed charges from `case.charges` to `case.unattributed`, and drops those of other customers.
-pub(super) fn set_aside(case: &mut Case, keys: &[KeyFile<'_>]) {
+pub(super) fn separate_unattributed_charges(case: &mut Case, keys: &[KeyRecordAndLookups<'_>]) {
     let Some(charges) = case.charges.clone() else {
         return;
     };
     let mut tied = Vec::new();
     let mut unattributed = Vec::new();
     for charge in charges {
-        match attribute(case, keys, &charge) {
-            Attribution::Tied => tied.push(charge),
-            Attribution::Unattributed => unattributed.push(charge),
-            Attribution::Foreign => {}
+        match classify_charge_ownership(case, keys, &charge) {
+            ChargeLinkToSupportCase::Tied => tied.push(charge),
+            ChargeLinkToSupportCase::Unattributed => unattributed.push(charge),
+            ChargeLinkToSupportCase::Foreign => {}
         }
     }
     let own: Vec<&Observed> = tied
         .iter()
-        .flat_map(|charge| sightings(keys, charge))
+        .flat_map(|charge| lookup_results_for_charge(keys, charge))
         .collect();
     for charge in &mut unattributed {
         let differs = |hit: &Observed| own.iter().all(|own| !own.may_be_same_payer_as(hit));
         charge.warning = None;
-        charge.other_payer = !own.is_empty() && sightings(keys, charge).any(differs);
+        charge.other_payer =
+            !own.is_empty() && lookup_results_for_charge(keys, charge).any(differs);
     }
     case.charges = Some(tied);
     case.unattributed.extend(unattributed);
@@ -47,9 +48,9 @@ pub(super) fn set_aside(case: &mut Case, keys: &[KeyFile<'_>]) {
         .sort_by_key(|charge| (charge.created_at, charge.provider_ref.clone()));
 }
 
-/// Returns this charge as each look-up reported it.
-fn sightings<'a>(
-    keys: &'a [KeyFile<'a>],
+/// Returns this charge as each provider look-up reported it.
+fn lookup_results_for_charge<'a>(
+    keys: &'a [KeyRecordAndLookups<'a>],
     charge: &'a Charge,
 ) -> impl Iterator<Item = &'a Observed> {
     keys.iter()
@@ -58,23 +59,30 @@ fn sightings<'a>(
         .filter(|hit| charge.provider_ref.as_ref() == Some(&hit.provider_ref))
 }
 
-fn attribute(case: &Case, keys: &[KeyFile<'_>], charge: &Charge) -> Attribution {
+fn classify_charge_ownership(
+    case: &Case,
+    keys: &[KeyRecordAndLookups<'_>],
+    charge: &Charge,
+) -> ChargeLinkToSupportCase {
     // A charge that no look-up returned was supplied with the case, so it belongs to the case.
-    if charge.asked_at.is_none() || is_stored(case, charge) || names_a_row(case, charge) {
-        return Attribution::Tied;
+    if charge.asked_at.is_none()
+        || is_charge_id_stored(case, charge)
+        || is_charge_for_case_purchase(case, charge)
+    {
+        return ChargeLinkToSupportCase::Tied;
     }
     let details = || keys.iter().filter_map(|key| key.detail);
-    let owners: Vec<ChargeOwner> = sightings(keys, charge)
-        .flat_map(|hit| details().map(|detail| hit.owner(detail)))
+    let owners: Vec<ChargeOwner> = lookup_results_for_charge(keys, charge)
+        .flat_map(|hit| details().map(|detail| hit.owning_payment_or_order(detail)))
         .collect();
     let is_ours =
         |owner: &ChargeOwner| !matches!(owner, ChargeOwner::Unnamed | ChargeOwner::Another { .. });
     let has_our_key = || {
         let sent = charge.provider_key.as_ref();
-        sent.is_some_and(|sent| contains_case_key(case, sent.as_str()))
+        sent.is_some_and(|sent| contains_known_idempotency_key(case, sent.as_str()))
     };
     if owners.iter().any(is_ours) || has_our_key() {
-        return Attribution::Tied;
+        return ChargeLinkToSupportCase::Tied;
     }
     let names_an_order = charge
         .order
@@ -83,19 +91,20 @@ fn attribute(case: &Case, keys: &[KeyFile<'_>], charge: &Charge) -> Attribution 
     let is_foreign = owners
         .iter()
         .any(|owner| matches!(owner, ChargeOwner::Another { .. }));
-    let stored_elsewhere = sightings(keys, charge).any(|hit| !hit.details.stored_by.is_empty());
+    let stored_elsewhere =
+        lookup_results_for_charge(keys, charge).any(|hit| !hit.details.stored_by.is_empty());
     if names_an_order && is_foreign {
         // The verdict groups the charge under the order that it names.
-        Attribution::Tied
+        ChargeLinkToSupportCase::Tied
     } else if is_foreign || stored_elsewhere {
-        Attribution::Foreign
+        ChargeLinkToSupportCase::Foreign
     } else {
-        Attribution::Unattributed
+        ChargeLinkToSupportCase::Unattributed
     }
 }
 
-/// Whether a payment, a record or a report line of the case has one of the charge's ids.
-fn is_stored(case: &Case, charge: &Charge) -> bool {
+/// Whether a payment, an idempotency record or a settlement line of the support case has one of the charge's ids.
+fn is_charge_id_stored(case: &Case, charge: &Charge) -> bool {
     let payments = case.payments.iter().flatten();
     let records = case.records.iter().flatten();
     let lines = case.settlements.iter().flatten();
@@ -108,7 +117,7 @@ fn is_stored(case: &Case, charge: &Charge) -> bool {
 }
 
 /// Whether the charge names a payment or an order of the case.
-fn names_a_row(case: &Case, charge: &Charge) -> bool {
+fn is_charge_for_case_purchase(case: &Case, charge: &Charge) -> bool {
     let reference = charge.reference.as_deref();
     let named = charge.order.as_ref().map(OrderId::as_str).or(reference);
     let named = named.filter(|named| !named.trim().is_empty());
@@ -117,8 +126,9 @@ fn names_a_row(case: &Case, charge: &Charge) -> bool {
     let mut orders = payments()
         .flat_map(|row| row.order.iter().chain(&row.order_code))
         .chain(requests.filter_map(|row| row.order.as_ref()));
-    let is_named =
-        |order: &str| named.is_some_and(|named| same_order(named, order) != Spelling::Other);
+    let is_named = |order: &str| {
+        named.is_some_and(|named| compare_order_ids(named, order) != OrderIdSimilarity::Other)
+    };
     orders.any(|order| is_named(order.as_str()))
         || payments()
             .filter_map(|row| row.id.as_ref())

@@ -1,11 +1,11 @@
 //! Finds the payments that cannot be looked up at any configured provider.
 
-use crate::case::{Case, Coverage};
+use crate::case::{Case, ProviderNotQueryableReason};
 use payments::ids::ProviderName;
 use payments::policy::Context;
 
 /// Parts of the names that shops give to methods which involve no payment provider.
-const OFFLINE_PARTS: &[&str] = &[
+const OFFLINE_METHOD_SUBSTRINGS: &[&str] = &[
     "transfer",
     "manual",
     "offline",
@@ -20,30 +20,34 @@ const OFFLINE_PARTS: &[&str] = &[
     "prepayment",
 ];
 
-/// Such names that are too short to look for inside another one: `cash` is also part of `cashfree`.
-const OFFLINE_NAMES: &[&str] = &[
+/// Names of offline payment methods that must match exactly, because they are too short to look for inside another
+/// name: `cash` is also part of `cashfree`.
+const OFFLINE_METHOD_NAMES: &[&str] = &[
     "cash", "cod", "free", "check", "cheque", "bacs", "wire", "invoice",
 ];
 
-/// Notes on each payment row whether its provider has no adapter, or is no provider at all.
-pub(super) fn mark(case: &mut Case, context: &Context) {
+/// Marks each payment that cannot be looked up, because its provider has no adapter or its method involves no provider.
+pub(super) fn mark_payments_not_queryable(case: &mut Case, context: &Context) {
     for row in case.payments.iter_mut().flatten() {
         row.coverage = row
             .provider
             .as_ref()
             .filter(|name| !context.terms.contains_key(name))
             .map(|name| {
-                if is_offline(name) {
-                    Coverage::OtherMethod
+                if is_offline_payment_method(name) {
+                    ProviderNotQueryableReason::OtherMethod
                 } else {
-                    Coverage::NoAdapter
+                    ProviderNotQueryableReason::NoAdapter
                 }
             });
     }
 }
 
-fn is_offline(name: &ProviderName) -> bool {
+fn is_offline_payment_method(name: &ProviderName) -> bool {
     let mut name = name.as_str().to_ascii_lowercase();
     name.retain(|letter| letter.is_ascii_alphabetic());
-    OFFLINE_NAMES.contains(&name.as_str()) || OFFLINE_PARTS.iter().any(|part| name.contains(part))
+    OFFLINE_METHOD_NAMES.contains(&name.as_str())
+        || OFFLINE_METHOD_SUBSTRINGS
+            .iter()
+            .any(|part| name.contains(part))
 }

@@ -1,15 +1,21 @@
 //! Computes a separate verdict for each other order that the customer placed within minutes.
 
-use super::{KeyFile, answer};
-use crate::case::{Case, NearbyOrder};
+use super::{KeyRecordAndLookups, answer_support_question};
+use crate::case::{Case, NearbyCustomerOrder};
 use payments::policy::Context;
 use payments::time::Instant;
 
-/// Fills in the verdict of every nearby order, unless its provider has still to be asked.
-pub(super) fn judge_each(case: &mut Case, keys: &[KeyFile<'_>], context: &Context, now: Instant) {
+/// Computes the verdict on each other order that the customer placed within minutes, unless its provider has still to
+/// be asked.
+pub(super) fn judge_nearby_orders(
+    case: &mut Case,
+    keys: &[KeyRecordAndLookups<'_>],
+    context: &Context,
+    now: Instant,
+) {
     let all = case.nearby.clone();
     for nearby in &mut case.nearby {
-        let same_order = |other: &&NearbyOrder| other.payment.order == nearby.payment.order;
+        let same_order = |other: &&NearbyCustomerOrder| other.payment.order == nearby.payment.order;
         let rows = all
             .iter()
             .filter(same_order)
@@ -19,9 +25,9 @@ pub(super) fn judge_each(case: &mut Case, keys: &[KeyFile<'_>], context: &Contex
             order_paid: case.order_paid,
             ..Case::default()
         };
-        alone.not_asked = alone.keys().into_iter().collect();
+        alone.not_asked = alone.idempotency_keys().into_iter().collect();
         alone.found.clone_from(&alone.not_asked);
-        let its_keys: Vec<KeyFile<'_>> = keys
+        let its_keys: Vec<KeyRecordAndLookups<'_>> = keys
             .iter()
             .filter(|key| alone.found.contains(key.id))
             .copied()
@@ -29,7 +35,7 @@ pub(super) fn judge_each(case: &mut Case, keys: &[KeyFile<'_>], context: &Contex
         let provider = nearby.payment.provider.as_ref();
         let can_be_asked = provider.is_some_and(|name| context.terms.contains_key(name));
         if !can_be_asked || its_keys.iter().any(|key| !key.evidence.is_empty()) {
-            let (_, triage) = answer(&alone, &its_keys, context, now);
+            let (_, triage) = answer_support_question(&alone, &its_keys, context, now);
             nearby.verdict = Some(triage.verdict);
             nearby.charges = triage.charges;
         }

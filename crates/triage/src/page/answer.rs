@@ -1,25 +1,34 @@
 //! A case as a page: the verdict, then the evidence, then the reply and the next step.
 
-use super::{SHOWN, days, stamp, standing};
+use super::{
+    MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_date_range, format_timeline_timestamp,
+    unrefunded_charge_labels,
+};
 use crate::case::Case;
-use crate::inquiry::application_steps;
-use crate::lanes::{Lane, Lanes};
-use crate::reply::{Language, customer, request_for_on_call};
-use crate::sequence::Sequence;
-use crate::verdict::{OrderAnswer, Triage};
+use crate::inquiry::application_recovery_instructions;
+use crate::lanes::{CaseTimeline, TimelineLane};
+use crate::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
+use crate::sequence::SequenceDiagram;
+use crate::verdict::{OrderVerdict, SupportCaseVerdict};
 use payments::ids::ProviderRef;
 use payments::text::glyphs::Charset;
-use payments::text::page::Page;
+use payments::text::page::ExportDocument;
 
-/// Returns the whole page, in the language the customer is answered in. `link` is the command that leads back to it.
-pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> Page {
+/// Builds the page that answers a support question, with the reply in the customer's language. `link` is the command
+/// that shows the page again.
+pub fn build_support_answer_page(
+    case: &Case,
+    triage: &SupportCaseVerdict,
+    language: &ReplyLanguage,
+    link: &str,
+) -> ExportDocument {
     let (verdict, sure) = (
         triage.verdict.as_str().to_uppercase(),
         triage.confidence.as_str().to_uppercase(),
     );
-    let mut page = Page::new(format!("ANSWER  {verdict}. Confidence {sure}."));
+    let mut page = ExportDocument::new(format!("ANSWER  {verdict}. Confidence {sure}."));
     let facts = [
-        ("Order", triage.order_labels()),
+        ("Order", triage.format_order_numbers()),
         ("Question", case.asked.clone()),
         (
             "As of",
@@ -28,7 +37,10 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
         ),
         ("Cause", triage.cause.map(|cause| cause.as_str().to_owned())),
         ("Note", triage.note.map(|note| note.as_str().to_owned())),
-        ("Not refunded", Some(standing(case, triage).join(", "))),
+        (
+            "Not refunded",
+            Some(unrefunded_charge_labels(case, triage).join(", ")),
+        ),
         (
             "Overcharged",
             Some(triage.too_much.to_string()).filter(|_| !triage.too_much.is_empty()),
@@ -36,44 +48,48 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
     ];
     for (name, value) in facts {
         if let Some(value) = value {
-            page.fact(name, value);
+            page.add_labelled_value(name, value);
         }
     }
     if let Some(story) = &triage.story {
-        page.text(story);
+        page.add_paragraph(story);
     }
     if triage.orders.len() > 1 {
-        page.list(
+        page.add_list(
             "Each order",
-            &triage.orders.iter().map(one_order).collect::<Vec<_>>(),
+            &triage
+                .orders
+                .iter()
+                .map(format_order_verdict)
+                .collect::<Vec<_>>(),
         );
     }
-    page.list("Reasons", &triage.because);
-    page.list("Not known", &triage.missing);
-    timeline(case, &mut page);
-    page.section("Tell the customer");
-    page.quote(customer(case, triage, language));
-    page.section("Next");
-    page.fact("Action", triage.next.as_str());
-    for step in application_steps(case, triage) {
-        page.fact("Your step", step);
+    page.add_list("Reasons", &triage.because);
+    page.add_list("Not known", &triage.missing);
+    add_timeline_section(case, &mut page);
+    page.add_section("Tell the customer");
+    page.add_quotation(customer_reply_text(case, triage, language));
+    page.add_section("Next");
+    page.add_labelled_value("Action", triage.next.as_str());
+    for step in application_recovery_instructions(case, triage) {
+        page.add_labelled_value("Your step", step);
     }
     triage
-        .to_refund()
-        .for_each(|charge| page.fact("Refund", charge.sentence()));
+        .charges_to_refund()
+        .for_each(|charge| page.add_labelled_value("Refund", charge.describe()));
     for address in case.dashboard_links() {
-        page.fact("Dashboard", address);
+        page.add_labelled_value("Dashboard", address);
     }
-    if let Some(request) = request_for_on_call(triage) {
-        page.fact("For on-call", request);
+    if let Some(request) = message_to_on_call_engineer(triage) {
+        page.add_labelled_value("For on-call", request);
     }
-    page.fact("Check again", link);
+    page.add_labelled_value("Check again", link);
     page
 }
 
-fn one_order(one: &OrderAnswer) -> String {
+fn format_order_verdict(one: &OrderVerdict) -> String {
     let order = one
-        .label()
+        .order_number()
         .map_or("without an order", |order| order.as_str());
     let refs: Vec<&str> = one.charges.iter().map(ProviderRef::as_str).collect();
     let stands = if refs.is_empty() {
@@ -92,27 +108,27 @@ fn one_order(one: &OrderAnswer) -> String {
     )
 }
 
-fn timeline(case: &Case, page: &mut Page) {
-    let lanes = Lanes::from_case(case);
-    page.section(format!(
+fn add_timeline_section(case: &Case, page: &mut ExportDocument) {
+    let lanes = CaseTimeline::from_case(case);
+    page.add_section(format!(
         "Timeline{}",
-        days(&lanes)
+        format_timeline_date_range(&lanes)
             .map(|days| format!(", {days} UTC"))
             .unwrap_or_default()
     ));
-    let drawn = Sequence::from_lanes(&lanes).draw(120, Charset::Unicode);
-    page.drawing(
+    let drawn = SequenceDiagram::from_case_timeline(&lanes).draw(120, Charset::Unicode);
+    page.add_preformatted_rows(
         drawn
             .into_iter()
             .map(|row| row.into_iter().map(|(_, text)| text).collect())
             .collect(),
     );
     let mut rows: Vec<Vec<String>> = Vec::new();
-    for entry in lanes.entries.iter().take(SHOWN) {
-        let after = lanes.after_start(entry).unwrap_or_default();
+    for entry in lanes.entries.iter().take(MAX_SHOWN_TIMELINE_ENTRIES) {
+        let after = lanes.format_time_since_start(entry).unwrap_or_default();
         let about = entry.reference.clone().unwrap_or_default();
         rows.push(vec![
-            stamp(&lanes, entry),
+            format_timeline_timestamp(&lanes, entry),
             after,
             entry.lane.as_str().to_owned(),
             entry.what.clone(),
@@ -125,16 +141,21 @@ fn timeline(case: &Case, page: &mut Page) {
             .map(str::to_owned)
             .to_vec()
     }));
-    page.table(&["UTC", "after", "lane", "what", "about"], rows);
-    let more = lanes.entries.len().saturating_sub(SHOWN);
+    page.add_table(&["UTC", "after", "lane", "what", "about"], rows);
+    let more = lanes
+        .entries
+        .len()
+        .saturating_sub(MAX_SHOWN_TIMELINE_ENTRIES);
     if more > 0 {
-        page.text(format!("And {more} more entries."));
+        page.add_paragraph(format!("And {more} more entries."));
     }
     if lanes
         .entries
         .iter()
-        .any(|entry| entry.lane == Lane::Provider)
+        .any(|entry| entry.lane == TimelineLane::Provider)
     {
-        page.text("The provider's times come from its own clock, which may differ from ours.");
+        page.add_paragraph(
+            "The provider's times come from its own clock, which may differ from ours.",
+        );
     }
 }

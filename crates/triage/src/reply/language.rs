@@ -8,13 +8,13 @@ use std::sync::{Arc, LazyLock};
 use serde::Deserialize;
 use strum::VariantArray;
 
-use crate::zone::{ShopZone, local};
+use crate::zone::{ShopZone, shop_local_time};
 use payments::money::Money;
 use payments::text::safe_text;
 use payments::time::Instant;
 
-/// The shipped languages, by code. The first is the default.
-const FILES: &[(&str, &str)] = &[
+/// The built-in files of customer replies, by language code. The first is the default.
+const BUILT_IN_LANGUAGE_FILES: &[(&str, &str)] = &[
     ("en", include_str!("../../replies/en.toml")),
     ("vi", include_str!("../../replies/vi.toml")),
 ];
@@ -25,7 +25,7 @@ const FILES: &[(&str, &str)] = &[
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub(super) enum Message {
+pub(super) enum CustomerReplyKind {
     Once,
     Hold,
     Declined,
@@ -44,7 +44,7 @@ pub(super) enum Message {
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Language {
+pub struct ReplyLanguage {
     #[serde(skip)]
     code: String,
     pub name: String,
@@ -52,21 +52,24 @@ pub struct Language {
     amount: String,
     thousands: String,
     decimal: String,
-    texts: BTreeMap<Message, String>,
+    texts: BTreeMap<CustomerReplyKind, String>,
 }
 
-impl Language {
+impl ReplyLanguage {
     fn parse(code: &str, file: &str) -> Result<Self, String> {
         let mut language = Self {
             code: code.to_owned(),
             ..toml::from_str(file).map_err(|why| why.to_string())?
         };
         // Files that were written for earlier releases lack this text.
-        if let Some(checking) = language.texts.get(&Message::Checking).cloned() {
-            language.texts.entry(Message::Found).or_insert(checking);
+        if let Some(checking) = language.texts.get(&CustomerReplyKind::Checking).cloned() {
+            language
+                .texts
+                .entry(CustomerReplyKind::Found)
+                .or_insert(checking);
         }
         language
-            .day(Instant::UNIX_EPOCH, None)
+            .format_date(Instant::UNIX_EPOCH, None)
             .ok_or("`date` is not a valid date format. Use one such as \"%-d %B %Y\"")?;
         if !language.amount.contains("{number}")
             || !language.amount.contains("{currency}")
@@ -77,13 +80,13 @@ impl Language {
                     .to_owned(),
             );
         }
-        for message in Message::VARIANTS {
-            let full = language.say(
+        for message in CustomerReplyKind::VARIANTS {
+            let full = language.render_reply(
                 *message,
                 Some(Money::new(1, "EUR")),
-                language.day(Instant::UNIX_EPOCH, None),
+                language.format_date(Instant::UNIX_EPOCH, None),
             );
-            let bare = language.say(*message, None, None);
+            let bare = language.render_reply(*message, None, None);
             if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
                 return Err(format!(
                     "`texts.{message}` must have text outside [ ], and may use {{amount}} \
@@ -94,17 +97,17 @@ impl Language {
         Ok(language)
     }
 
-    /// `UTC` in the format stands for the name of the zone.
-    pub(super) fn day(&self, at: Instant, zone: Option<&ShopZone>) -> Option<String> {
-        let (at, name) = local(zone, at);
+    /// Formats a date for a reply. `UTC` in the language's date format is replaced with the name of the time zone.
+    pub(super) fn format_date(&self, at: Instant, zone: Option<&ShopZone>) -> Option<String> {
+        let (at, name) = shop_local_time(zone, at);
         let mut day = String::new();
         write!(day, "{}", at.format(&self.date)).ok()?;
         Some(day.replace("UTC", name))
     }
 
-    fn money(&self, money: &Money) -> String {
+    fn format_money(&self, money: &Money) -> String {
         let parts: Vec<String> = money
-            .amount_grouped()
+            .format_amount_with_separators()
             .split('.')
             .map(|part| part.replace(',', &self.thousands))
             .collect();
@@ -115,9 +118,14 @@ impl Language {
 
     /// Fills in the reply's template. A part in square brackets is left out if a value in it is not
     /// known.
-    pub(super) fn say(&self, message: Message, paid: Option<Money>, day: Option<String>) -> String {
+    pub(super) fn render_reply(
+        &self,
+        message: CustomerReplyKind,
+        paid: Option<Money>,
+        day: Option<String>,
+    ) -> String {
         let values = [
-            ("{amount}", paid.map(|paid| self.money(&paid))),
+            ("{amount}", paid.map(|paid| self.format_money(&paid))),
             ("{date}", day),
         ];
         let (mut description, mut rest) = (
@@ -137,17 +145,17 @@ impl Language {
     }
 }
 
-/// The languages in which a team answers: the shipped ones, and its own.
+/// The languages in which a team replies to customers: the built-in ones, and its own.
 #[derive(Debug, Clone)]
-pub struct Languages(Arc<Vec<Language>>);
+pub struct ReplyLanguages(Arc<Vec<ReplyLanguage>>);
 
-impl Default for Languages {
+impl Default for ReplyLanguages {
     fn default() -> Self {
-        static SHIPPED: LazyLock<Languages> = LazyLock::new(|| {
-            Languages(Arc::new(
-                FILES
+        static SHIPPED: LazyLock<ReplyLanguages> = LazyLock::new(|| {
+            ReplyLanguages(Arc::new(
+                BUILT_IN_LANGUAGE_FILES
                     .iter()
-                    .filter_map(|(code, file)| Language::parse(code, file).ok())
+                    .filter_map(|(code, file)| ReplyLanguage::parse(code, file).ok())
                     .collect(),
             ))
         });
@@ -155,10 +163,13 @@ impl Default for Languages {
     }
 }
 
-impl Languages {
-    /// Adds the language of a file, or replaces the one with its code.
+impl ReplyLanguages {
+    /// Adds a language from its file of reply templates, or replaces the language that has the same code.
     pub fn add(&mut self, code: &str, file: &str) -> Result<(), String> {
-        let (language, all) = (Language::parse(code, file)?, Arc::make_mut(&mut self.0));
+        let (language, all) = (
+            ReplyLanguage::parse(code, file)?,
+            Arc::make_mut(&mut self.0),
+        );
         match all.iter_mut().find(|known| known.code == code) {
             Some(known) => *known = language,
             None => all.push(language),
@@ -166,7 +177,7 @@ impl Languages {
         Ok(())
     }
 
-    pub fn find(&self, code: &str) -> Result<&Language, String> {
+    pub fn find_by_code(&self, code: &str) -> Result<&ReplyLanguage, String> {
         let codes = || {
             self.0
                 .iter()
@@ -183,8 +194,8 @@ impl Languages {
     }
 
     /// Returns the language at this position, wrapping around after the last.
-    pub fn nth(&self, place: usize) -> &Language {
-        static NONE: LazyLock<Language> = LazyLock::new(Language::default);
-        self.0.iter().cycle().nth(place).unwrap_or(&NONE)
+    pub fn language_at_wrapped_index(&self, place: usize) -> &ReplyLanguage {
+        static EMPTY_LANGUAGE: LazyLock<ReplyLanguage> = LazyLock::new(ReplyLanguage::default);
+        self.0.iter().cycle().nth(place).unwrap_or(&EMPTY_LANGUAGE)
     }
 }

@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use payments::money::{Currency, Money};
 
-/// The most amounts that are searched for. A text with more is a pasted bank statement.
-const MOST: usize = 12;
+/// The maximum number of amounts that are searched for. A text with more is a pasted bank statement.
+const MAX_SEARCHED_AMOUNTS: usize = 12;
 
 /// Signs and words that name exactly one currency.
-const NAMES: &[(&str, &str)] = &[
+const CURRENCY_CODES_BY_NAME: &[(&str, &str)] = &[
     ("€", "EUR"),
     ("euro", "EUR"),
     ("euros", "EUR"),
@@ -25,20 +25,20 @@ const NAMES: &[(&str, &str)] = &[
     ("đồng", "VND"),
 ];
 
-/// Codes that people write in lower case. Other codes in lower case are ordinary words, such as
-/// `all` and `top`.
-const SMALL: &[&str] = &["eur", "usd", "gbp", "jpy", "vnd", "kwd", "chf", "sgd"];
+/// The currency codes that people write in lower case. Other codes in lower case are ordinary words, such as `all` and
+/// `top`.
+const LOWERCASE_CURRENCY_CODES: &[&str] = &["eur", "usd", "gbp", "jpy", "vnd", "kwd", "chf", "sgd"];
 
 /// Names that several currencies share. All of those have two decimals.
-const SEVERAL: &[&str] = &[
+const AMBIGUOUS_CURRENCY_NAMES: &[&str] = &[
     "$", "dollar", "dollars", "pound", "pounds", "franc", "francs", "crowns",
 ];
 
 /// The number of decimals assumed when the text names no currency.
-const UNNAMED: u32 = 2;
+const DEFAULT_CURRENCY_DECIMALS: u32 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AskedAmount {
+pub struct SearchedAmount {
     /// In minor units.
     pub minor: i64,
     /// The currency. Without one, any currency with the same exponent matches.
@@ -49,8 +49,8 @@ pub struct AskedAmount {
     exponent: u32,
 }
 
-impl AskedAmount {
-    pub fn means(&self, money: &Money) -> bool {
+impl SearchedAmount {
+    pub fn matches_money(&self, money: &Money) -> bool {
         self.minor == money.minor
             && match &self.currency {
                 Some(currency) => *currency == money.currency,
@@ -59,7 +59,7 @@ impl AskedAmount {
     }
 }
 
-static NUMBER: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static AMOUNT_PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(
         r"(?x)
         (?:(?P<before>[A-Za-z]{3}|[€£¥₫$])[\x20\u{a0}\u{202f}]?)?
@@ -69,8 +69,8 @@ static NUMBER: LazyLock<Option<Regex>> = LazyLock::new(|| {
     .ok()
 });
 
-/// Vietnamese shorthand: `128k`, `128 nghìn`, `1,5 triệu`, `1tr5`, and `128.000d` for `128.000đ`.
-static SHORTHAND: LazyLock<Option<Regex>> = LazyLock::new(|| {
+/// Matches Vietnamese shorthand amounts: `128k`, `128 nghìn`, `1,5 triệu`, `1tr5`, and `128.000d` for `128.000đ`.
+static VIETNAMESE_SHORTHAND_PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(
         r"(?ix)
         (?P<whole>[0-9]{1,4})(?:[.,](?P<decimals>[0-9]{1,2}))?\x20?
@@ -81,8 +81,8 @@ static SHORTHAND: LazyLock<Option<Regex>> = LazyLock::new(|| {
 });
 
 /// Writes shorthand amounts in full, with `VND` unless a currency stands beside them.
-fn expand_shorthand(text: &str) -> String {
-    let Some(pattern) = SHORTHAND.as_ref() else {
+fn expand_shorthand_amounts(text: &str) -> String {
+    let Some(pattern) = VIETNAMESE_SHORTHAND_PATTERN.as_ref() else {
         return text.to_owned();
     };
     let expand = |seen: &Captures<'_>| {
@@ -91,7 +91,7 @@ fn expand_shorthand(text: &str) -> String {
         let (before, after) = (text.get(..all.start())?, text.get(all.end()..)?);
         let is_currency = |word: Option<&str>| {
             let word = word.unwrap_or_default().trim_matches([',', '.', '!', '?']);
-            currency(word).is_some() || is_several(word)
+            parse_currency_word(word).is_some() || is_ambiguous_currency_name(word)
         };
         let has_currency = is_currency(before.split_whitespace().next_back())
             || is_currency(after.split_whitespace().next());
@@ -121,11 +121,11 @@ fn expand_shorthand(text: &str) -> String {
 
 /// Returns the amounts in a text, and the text without them. A number without a currency counts
 /// only if it has two decimals, since it may be an order number.
-pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
-    let text = &expand_shorthand(text);
+pub(super) fn extract_amounts(text: &str) -> (Vec<SearchedAmount>, String) {
+    let text = &expand_shorthand_amounts(text);
     let (mut found, mut rest, mut done, mut from) =
-        (Vec::<AskedAmount>::new(), String::new(), 0, 0);
-    let Some(pattern) = NUMBER.as_ref() else {
+        (Vec::<SearchedAmount>::new(), String::new(), 0, 0);
+    let Some(pattern) = AMOUNT_PATTERN.as_ref() else {
         return (found, text.to_owned());
     };
     while let Some(seen) = pattern.captures_at(text, from) {
@@ -140,12 +140,13 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
             );
             let small = word.as_str().to_lowercase();
             end - start == word.len() + number.len()
-                && (SMALL.contains(&small.as_str()) || small == "vnđ")
-                && stands_alone(text, start, end, &small)
+                && (LOWERCASE_CURRENCY_CODES.contains(&small.as_str()) || small == "vnđ")
+                && is_separate_word(text, start, end, &small)
         };
         let names = |word: &Match<'_>| {
-            (stands_alone(text, word.start(), word.end(), word.as_str()) || is_joined(word))
-                && (currency(word.as_str()).is_some() || is_several(word.as_str()))
+            (is_separate_word(text, word.start(), word.end(), word.as_str()) || is_joined(word))
+                && (parse_currency_word(word.as_str()).is_some()
+                    || is_ambiguous_currency_name(word.as_str()))
         };
         let before = seen.name("before").filter(names);
         let after = seen.name("after").filter(names).filter(|word| {
@@ -161,7 +162,7 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
             continue;
         }
         let start = before.map_or(number.start(), |word| word.start());
-        let new = read(number.as_str(), &words);
+        let new = interpret_number_as_amounts(number.as_str(), &words);
         if new.is_empty() {
             continue;
         }
@@ -169,7 +170,7 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
         rest.push(' ');
         done = from;
         for one in new {
-            if one.minor > 0 && !found.contains(&one) && found.len() < MOST {
+            if one.minor > 0 && !found.contains(&one) && found.len() < MAX_SEARCHED_AMOUNTS {
                 found.push(one);
             }
         }
@@ -179,12 +180,12 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
 }
 
 /// Returns the amounts that a number may mean, given the words beside it.
-fn read(number: &str, words: &[&str]) -> Vec<AskedAmount> {
-    let named = words.iter().find_map(|word| currency(word));
-    let several = words.iter().any(|word| is_several(word));
+fn interpret_number_as_amounts(number: &str, words: &[&str]) -> Vec<SearchedAmount> {
+    let named = words.iter().find_map(|word| parse_currency_word(word));
+    let several = words.iter().any(|word| is_ambiguous_currency_name(word));
     let exponent = match &named {
         Some(currency) => currency.exponent(),
-        None if several || two_decimals(number) => Some(UNNAMED),
+        None if several || has_two_decimals(number) => Some(DEFAULT_CURRENCY_DECIMALS),
         None => None,
     };
     let Some(exponent) = exponent else {
@@ -195,11 +196,14 @@ fn read(number: &str, words: &[&str]) -> Vec<AskedAmount> {
         .rsplit([' ', '\u{a0}', '\u{202f}'])
         .next()
         .filter(|last| *last != number);
-    let readings = readings(number, exponent)
+    let readings = possible_minor_unit_values(number, exponent)
         .into_iter()
-        .chain(last.into_iter().flat_map(|last| readings(last, exponent)));
+        .chain(
+            last.into_iter()
+                .flat_map(|last| possible_minor_unit_values(last, exponent)),
+        );
     readings
-        .map(|minor| AskedAmount {
+        .map(|minor| SearchedAmount {
             minor,
             currency: named.clone(),
             exponent,
@@ -207,22 +211,26 @@ fn read(number: &str, words: &[&str]) -> Vec<AskedAmount> {
         .collect()
 }
 
-fn is_several(word: &str) -> bool {
-    SEVERAL.contains(&word.to_lowercase().as_str())
+fn is_ambiguous_currency_name(word: &str) -> bool {
+    AMBIGUOUS_CURRENCY_NAMES.contains(&word.to_lowercase().as_str())
 }
 
 /// Reads an ISO code, or a sign or word that names one currency.
-fn currency(word: &str) -> Option<Currency> {
+fn parse_currency_word(word: &str) -> Option<Currency> {
     let small = word.to_lowercase();
-    if let Some((_, code)) = NAMES.iter().find(|(name, _)| *name == small) {
+    if let Some((_, code)) = CURRENCY_CODES_BY_NAME
+        .iter()
+        .find(|(name, _)| *name == small)
+    {
         return Some(Currency::new(code));
     }
-    let is_code = word.chars().all(|c| c.is_ascii_uppercase()) || SMALL.contains(&small.as_str());
+    let is_code = word.chars().all(|c| c.is_ascii_uppercase())
+        || LOWERCASE_CURRENCY_CODES.contains(&small.as_str());
     Some(Currency::new(word)).filter(|named| is_code && named.exponent().is_some())
 }
 
-/// Whether another number follows a code. In `88213 JPY 1800` the code belongs to the second
-/// number. A time of day is no such number.
+/// Whether another number follows a currency code. In `88213 JPY 1800` the code belongs to the second number. A time of
+/// day does not count.
 fn is_followed_by_number(text: &str, end: usize) -> bool {
     let rest = text.get(end..).unwrap_or_default();
     let rest = rest.trim_start_matches([' ', '\u{a0}', '\u{202f}']);
@@ -231,7 +239,7 @@ fn is_followed_by_number(text: &str, end: usize) -> bool {
 }
 
 /// Whether letters are a word of their own: `EUR 5`, but not the end of `order 5`.
-fn stands_alone(text: &str, start: usize, end: usize, word: &str) -> bool {
+fn is_separate_word(text: &str, start: usize, end: usize, word: &str) -> bool {
     let is_sign = !word.starts_with(|c: char| c.is_ascii_alphabetic());
     let letter = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_');
     is_sign
@@ -250,14 +258,14 @@ fn is_inside_a_word(text: &str, start: usize, end: usize) -> bool {
     joins(before) || (!ends && joins(next))
 }
 
-fn two_decimals(number: &str) -> bool {
+fn has_two_decimals(number: &str) -> bool {
     let decimals = number.rsplit(['.', ',']).next().map_or(0, str::len);
     decimals == 2 && number.contains(['.', ','])
 }
 
-/// Returns the possible values in minor units. A mark before three digits may separate decimals or
-/// thousands.
-fn readings(number: &str, exponent: u32) -> Vec<i64> {
+/// Returns the amounts in minor units that a number may mean. A point or comma before three digits may separate
+/// decimals or thousands.
+fn possible_minor_unit_values(number: &str, exponent: u32) -> Vec<i64> {
     let digits: String = number.chars().filter(char::is_ascii_digit).collect();
     let Ok(all) = digits.parse::<i64>() else {
         return Vec::new();

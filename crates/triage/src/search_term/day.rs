@@ -8,23 +8,24 @@ use serde::{Deserialize, Serialize};
 
 use payments::time::{Instant, Seconds};
 
-/// A customer's day is not a UTC day: it begins up to 14 hours before and ends up to 12 hours after.
-const EAST: Seconds = Seconds(14 * 3_600);
-const WEST: Seconds = Seconds(12 * 3_600);
-/// The most days that are searched. The latest are kept.
-const MOST: usize = 4;
+/// The largest time zone offset east of UTC. A customer's day begins up to 14 hours before the UTC day and ends up to
+/// 12 hours after it.
+const MAX_UTC_OFFSET_EAST: Seconds = Seconds(14 * 3_600);
+const MAX_UTC_OFFSET_WEST: Seconds = Seconds(12 * 3_600);
+/// The maximum number of dates from one message that are searched. The latest are kept.
+const MAX_SEARCHED_DAYS: usize = 4;
 /// The number of past days searched when the text names no day.
-const WITHOUT: u64 = 7;
+const DEFAULT_LOOKBACK_DAYS: u64 = 7;
 
 /// A half-open period of time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Span {
+pub struct SearchPeriod {
     pub from: Instant,
     /// The first moment after the period.
     pub to: Instant,
 }
 
-static DAY: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static DATE_PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(
         r"(?ix)
         \b(?P<y1>[0-9]{4})-(?P<m1>[0-9]{1,2})-(?P<d1>[0-9]{1,2})(?:T[0-9:.]+Z?|\b)
@@ -43,23 +44,26 @@ static DAY: LazyLock<Option<Regex>> = LazyLock::new(|| {
     .ok()
 });
 
-const MONTHS: [&str; 12] = [
+const MONTH_ABBREVIATIONS: [&str; 12] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
 ];
 
-/// Returns the days that a text names, or the last week, and the text without them, since `30.11`
+/// Returns the days that a text names, or else the last week. It also returns the text without its dates, since `30.11`
 /// might be read as an amount.
-pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
+pub(super) fn extract_search_periods(text: &str, now: Instant) -> (Vec<SearchPeriod>, String) {
     let today = now.date_naive();
     let mut days: Vec<NaiveDate> = Vec::new();
-    let mut named = Named::Loosely;
+    let mut named = DateCertainty::Loosely;
     let mut rest = String::new();
     let mut done = 0;
-    for seen in DAY.iter().flat_map(|pattern| pattern.captures_iter(text)) {
+    for seen in DATE_PATTERN
+        .iter()
+        .flat_map(|pattern| pattern.captures_iter(text))
+    {
         let found = if seen.name("today").is_some() || seen.name("yesterday").is_some() {
-            relative(now, seen.name("yesterday").is_some())
+            dates_for_today_or_yesterday(now, seen.name("yesterday").is_some())
         } else {
-            read(&seen, today)
+            possible_dates_of_match(&seen, today)
         };
         let Some(whole) = seen.get(0).filter(|_| !found.is_empty()) else {
             continue;
@@ -68,7 +72,7 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
             .iter()
             .any(|name| seen.name(name).is_some())
         {
-            named = Named::WithItsYear;
+            named = DateCertainty::WithItsYear;
         }
         // `5.10.` may be an amount at the end of a sentence: it stays in the text.
         if seen.name("d7").is_some() {
@@ -84,18 +88,20 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
     days.sort_unstable();
     days.dedup();
     // A text with many days is a pasted bank statement, so only the latest are used.
-    let mut spans: Vec<Span> = days
+    let mut spans: Vec<SearchPeriod> = days
         .iter()
         .rev()
-        .take(MOST)
-        .filter_map(|day| span(*day))
+        .take(MAX_SEARCHED_DAYS)
+        .filter_map(|day| period_of_day_in_all_time_zones(*day))
         .collect();
     // `2 may` or `24/7` may not be a date, so the last week is searched as well.
-    if named == Named::Loosely {
-        let from = now.checked_sub_days(Days::new(WITHOUT)).unwrap_or(now);
-        spans.push(Span {
+    if named == DateCertainty::Loosely {
+        let from = now
+            .checked_sub_days(Days::new(DEFAULT_LOOKBACK_DAYS))
+            .unwrap_or(now);
+        spans.push(SearchPeriod {
             from,
-            to: WEST.after(now),
+            to: MAX_UTC_OFFSET_WEST.after(now),
         });
     }
     (spans, rest)
@@ -103,14 +109,17 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
 
 /// Whether the text names a day unmistakably.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Named {
+enum DateCertainty {
     WithItsYear,
     Loosely,
 }
 
 /// Returns every date that is today, or yesterday, in some time zone.
-fn relative(now: Instant, yesterday: bool) -> Vec<NaiveDate> {
-    let mut days = vec![WEST.before(now).date_naive(), EAST.after(now).date_naive()];
+fn dates_for_today_or_yesterday(now: Instant, yesterday: bool) -> Vec<NaiveDate> {
+    let mut days = vec![
+        MAX_UTC_OFFSET_WEST.before(now).date_naive(),
+        MAX_UTC_OFFSET_EAST.after(now).date_naive(),
+    ];
     days.dedup();
     if yesterday {
         days.iter().filter_map(NaiveDate::pred_opt).collect()
@@ -119,31 +128,33 @@ fn relative(now: Instant, yesterday: bool) -> Vec<NaiveDate> {
     }
 }
 
-fn span(day: NaiveDate) -> Option<Span> {
+fn period_of_day_in_all_time_zones(day: NaiveDate) -> Option<SearchPeriod> {
     let next = day.succ_opt()?;
     let at = |day: NaiveDate| day.and_hms_opt(0, 0, 0).map(|moment| moment.and_utc());
-    Some(Span {
-        from: EAST.before(at(day)?),
-        to: WEST.after(at(next)?),
+    Some(SearchPeriod {
+        from: MAX_UTC_OFFSET_EAST.before(at(day)?),
+        to: MAX_UTC_OFFSET_WEST.after(at(next)?),
     })
 }
 
-/// Returns the days that a match may mean. `03/11/2026` gives two.
-fn read(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
+/// Returns the dates that a regex match may mean. `03/11/2026` gives two.
+fn possible_dates_of_match(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
     let number = |name: &str| {
         seen.name(name)
             .and_then(|found| found.as_str().parse::<u32>().ok())
     };
     let month = |name: &str| {
         let word = seen.name(name)?.as_str().to_ascii_lowercase();
-        let nth = MONTHS.iter().position(|month| word.starts_with(month))?;
+        let nth = MONTH_ABBREVIATIONS
+            .iter()
+            .position(|month| word.starts_with(month))?;
         u32::try_from(nth).ok()?.checked_add(1)
     };
     let dated = |year: Option<u32>, month: Option<u32>, day: Option<u32>| {
         let (month, day) = (month?, day?);
         match year {
-            Some(year) => NaiveDate::from_ymd_opt(century(year)?, month, day),
-            None => latest(today, month, day),
+            Some(year) => NaiveDate::from_ymd_opt(expand_two_digit_year(year)?, month, day),
+            None => infer_year_of_date(today, month, day),
         }
     };
     let both =
@@ -161,8 +172,8 @@ fn read(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
     all.into_iter().chain(slashed).flatten().collect()
 }
 
-/// Two digits are a year of this century.
-fn century(year: u32) -> Option<i32> {
+/// Expands a two-digit year to a year of this century.
+fn expand_two_digit_year(year: u32) -> Option<i32> {
     i32::try_from(if year < 100 {
         year.saturating_add(2_000)
     } else {
@@ -171,8 +182,8 @@ fn century(year: u32) -> Option<i32> {
     .ok()
 }
 
-/// Completes a day without a year: the latest such day up to tomorrow.
-fn latest(today: NaiveDate, month: u32, day: u32) -> Option<NaiveDate> {
+/// Completes a date that has no year, by choosing the latest such date up to tomorrow.
+fn infer_year_of_date(today: NaiveDate, month: u32, day: u32) -> Option<NaiveDate> {
     let limit = today.succ_opt()?;
     let in_year = |year: i32| NaiveDate::from_ymd_opt(year, month, day);
     in_year(today.year())

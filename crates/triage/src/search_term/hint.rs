@@ -1,21 +1,22 @@
 //! E-mail addresses and the last four digits of a card in a text.
 
-/// Four digits belong to a card if they follow a word of `CARD`, with only words of `BETWEEN` in
-/// between.
-const CARD: &str =
+/// Words that introduce the last four digits of a card. Four digits belong to a card if they follow one of these words,
+/// with only the filler words of the next constant in between.
+const CARD_KEYWORDS: &str =
     "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi duoi";
-const BETWEEN: &str = "in with is are number no nr endet auf terminada en số";
-const MASKS: [char; 5] = ['*', '•', '…', 'x', 'X'];
-const MOST: usize = 5;
+const CARD_FILLER_WORDS: &str = "in with is are number no nr endet auf terminada en số";
+const CARD_MASK_CHARACTERS: [char; 5] = ['*', '•', '…', 'x', 'X'];
+const MAX_EMAIL_AND_CARD_TERMS: usize = 5;
 
-/// Returns the hints, and the text without the card digits, which are not an order, amount or year.
-pub(super) fn hints(text: &str) -> (Vec<String>, String) {
+/// Returns the e-mail addresses and card digits in a text, and the text without the card digits, which are not an
+/// order, amount or year.
+pub(super) fn extract_emails_and_card_digits(text: &str) -> (Vec<String>, String) {
     let (mut hints, mut rest, mut led) = (Vec::new(), String::new(), false);
     for piece in text.split_inclusive(char::is_whitespace) {
         let word = piece
-            .trim_matches(|c: char| !c.is_alphanumeric() && !MASKS.contains(&c))
+            .trim_matches(|c: char| !c.is_alphanumeric() && !CARD_MASK_CHARACTERS.contains(&c))
             .to_lowercase();
-        let bare = word.trim_start_matches(|c| MASKS.contains(&c) || c == '-');
+        let bare = word.trim_start_matches(|c| CARD_MASK_CHARACTERS.contains(&c) || c == '-');
         // A single x may be a letter of an id.
         let masked = word.starts_with(['*', '•', '…']) || word.starts_with("xx");
         let digits = if masked { bare } else { &word };
@@ -27,10 +28,10 @@ pub(super) fn hints(text: &str) -> (Vec<String>, String) {
             rest.push_str(piece);
         }
         let is_in = |words: &str| words.split(' ').any(|known| known == word);
-        led = is_in(CARD)
+        led = is_in(CARD_KEYWORDS)
             || (masked && bare.is_empty())
-            || (led && (word.is_empty() || is_in(BETWEEN)));
+            || (led && (word.is_empty() || is_in(CARD_FILLER_WORDS)));
     }
-    hints.truncate(MOST);
+    hints.truncate(MAX_EMAIL_AND_CARD_TERMS);
     (hints, rest)
 }

@@ -1,25 +1,27 @@
 //! Selects the purchases that a support question is about.
 
-use super::case_facts::{CaseFacts, Purchase};
-use crate::search_term::ids_in;
-use payments::spelling::{Spelling, same_order};
+use super::case_facts::{EvidenceByPurchase, Purchase};
+use crate::search_term::extract_possible_ids;
+use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
-pub(super) enum About<'a, 'b> {
+pub(super) enum PurchasesAskedAbout<'a, 'b> {
     Purchases(Vec<&'b Purchase<'a>>),
-    /// An order that is not in the evidence.
+    /// The support question names this order, but the evidence does not contain it.
     Absent(String),
 }
 
 /// Selects the purchases that a support question names. It tries the records that the search found,
 /// then exact order, key, payment, charge and customer ids, then other spellings of an order. A
 /// question that names nothing covers all purchases.
-pub(super) fn about<'a, 'b>(case_facts: &'b CaseFacts<'a>) -> About<'a, 'b> {
+pub(super) fn select_purchases_asked_about<'a, 'b>(
+    case_facts: &'b EvidenceByPurchase<'a>,
+) -> PurchasesAskedAbout<'a, 'b> {
     let real = |purchase: &&Purchase<'_>| {
         !purchase.charges.is_empty()
             || !purchase.payments.is_empty()
             || !purchase.other_methods.is_empty()
             || !purchase.records.is_empty()
-            || purchase.may_be_lost()
+            || purchase.may_have_unrecorded_charge()
     };
     let all = || case_facts.purchases.iter().filter(real);
     let found: Vec<&Purchase<'_>> = all()
@@ -33,16 +35,16 @@ pub(super) fn about<'a, 'b>(case_facts: &'b CaseFacts<'a>) -> About<'a, 'b> {
         .collect();
     if !case_facts.case.found.is_empty() {
         // All rows were read for the found records, so use them all if none has one of their keys.
-        return About::Purchases(if found.is_empty() {
+        return PurchasesAskedAbout::Purchases(if found.is_empty() {
             all().collect()
         } else {
             found
         });
     }
     let asked = case_facts.case.asked.as_deref().unwrap_or_default();
-    let mut ids = ids_in(asked);
+    let mut ids = extract_possible_ids(asked);
     // "An order 12 hours ago" names no order.
-    let order = order_in(asked).filter(|word| {
+    let order = order_named_in_question(asked).filter(|word| {
         let number = word.trim_start_matches('#');
         !number.bytes().all(|byte| byte.is_ascii_digit())
             || ids.iter().any(|id| id == number || id == word)
@@ -51,33 +53,36 @@ pub(super) fn about<'a, 'b>(case_facts: &'b CaseFacts<'a>) -> About<'a, 'b> {
     let exact: Vec<&Purchase<'_>> = case_facts
         .purchases
         .iter()
-        .filter(|purchase| ids.iter().any(|id| names(case_facts, purchase, id)))
+        .filter(|purchase| {
+            ids.iter()
+                .any(|id| id_refers_to_purchase(case_facts, purchase, id))
+        })
         .collect();
     if !exact.is_empty() {
-        return About::Purchases(exact.into_iter().filter(real).collect());
+        return PurchasesAskedAbout::Purchases(exact.into_iter().filter(real).collect());
     }
     let Some(order) = order.filter(|order| order.bytes().any(|byte| byte.is_ascii_digit())) else {
-        return About::Purchases(all().collect());
+        return PurchasesAskedAbout::Purchases(all().collect());
     };
     let similar = |purchase: &&Purchase<'_>| {
         purchase
             .order
             .as_deref()
-            .is_some_and(|of| same_order(of, order) == Spelling::Similar)
+            .is_some_and(|of| compare_order_ids(of, order) == OrderIdSimilarity::Similar)
     };
     let spelled: Vec<&Purchase<'_>> = all().filter(similar).collect();
     if !spelled.is_empty() {
-        About::Purchases(spelled)
+        PurchasesAskedAbout::Purchases(spelled)
     } else if all().count() > 1 || all().any(|purchase| purchase.order.is_some()) {
-        About::Absent(order.to_owned())
+        PurchasesAskedAbout::Absent(order.to_owned())
     } else {
-        About::Purchases(all().collect())
+        PurchasesAskedAbout::Purchases(all().collect())
     }
 }
 
 /// Returns the order that a question names: its only word, or the word after "order".
-fn order_in(asked: &str) -> Option<&str> {
-    const ORDER: [&str; 4] = ["order", "invoice", "đơn", "hàng"];
+fn order_named_in_question(asked: &str) -> Option<&str> {
+    const ORDER_KEYWORDS: [&str; 4] = ["order", "invoice", "đơn", "hàng"];
     let mut words = asked
         .split(|c: char| c.is_whitespace() || "\"',;()?!".contains(c))
         .filter(|word| !word.is_empty());
@@ -87,7 +92,7 @@ fn order_in(asked: &str) -> Option<&str> {
     };
     let mut before = first;
     loop {
-        let led = ORDER.contains(&before.to_lowercase().as_str()) || word.starts_with('#');
+        let led = ORDER_KEYWORDS.contains(&before.to_lowercase().as_str()) || word.starts_with('#');
         if led {
             return Some(word.trim_end_matches(['.', ':']));
         }
@@ -96,11 +101,17 @@ fn order_in(asked: &str) -> Option<&str> {
     }
 }
 
-fn names(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>, id: &str) -> bool {
+fn id_refers_to_purchase(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+    id: &str,
+) -> bool {
     purchase.order.as_deref() == Some(id)
         || purchase.order_code.is_some_and(|code| code.as_str() == id)
         || purchase.keys.iter().any(|key| key.key.as_str() == id)
-        || purchase.charge(case_facts.names.main(id)).is_some()
+        || purchase
+            .charge_by_provider_id(case_facts.names.main(id))
+            .is_some()
         || purchase.payments.iter().any(|payment| {
             payment
                 .id

@@ -1,33 +1,33 @@
 //! Weakens a verdict that relies on an empty response, unless calibration shows that such a
 //! response can be trusted.
 
-use super::case_facts::{CaseFacts, Purchase};
+use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Verdict};
 use payments::calibration::Calibration;
 
-pub(super) fn weigh(
-    case_facts: &CaseFacts<'_>,
+pub(super) fn weaken_verdict_if_uncalibrated(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
     match &case_facts.case.calibration {
         None | Some(Calibration::Confirmed) => {}
         Some(Calibration::NoPaidRows) => {
-            judged.at_most(Confidence::Medium);
+            judged.cap_confidence(Confidence::Medium);
             judged.because.push(
                 "There is no paid payment with which to test the provider's API key and \
                  account, so an empty response is weaker evidence."
                     .to_owned(),
             );
         }
-        Some(Calibration::Failed { why }) => judged.cannot_rule_out_a_charge(format!(
+        Some(Calibration::Failed { why }) => judged.mark_further_charge_possible(format!(
             "An empty response from the provider proves nothing in this case. {}.",
             why.trim_end_matches('.')
         )),
     }
-    for step in purchase.steps(case_facts.case) {
+    for step in purchase.recovery_steps(case_facts.case) {
         if let Some(id) = &step.unknown_id {
             let why = step.unknown_id_because.clone().unwrap_or_else(|| {
                 format!(
@@ -39,7 +39,7 @@ pub(super) fn weigh(
             });
             // The recovery table may have given the same reason.
             judged.because.retain(|known| *known != why);
-            judged.cannot_rule_out_a_charge(why);
+            judged.mark_further_charge_possible(why);
         }
         if let Some(why) = &step.unanswered
             && judged.verdict == Verdict::NotKnown
@@ -53,7 +53,7 @@ pub(super) fn weigh(
             if !judged.because.contains(&sentence) {
                 judged.because.push(sentence);
             }
-            judged.needs.insert(Need::Lookup);
+            judged.needs.insert(FollowUpNeed::Lookup);
         }
     }
 }

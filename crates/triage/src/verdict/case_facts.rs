@@ -2,94 +2,98 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::charge_state::{self, ChargeState, Contradiction, MergedCharge, Source};
-use super::names::{Kinds, Names, PROVIDER_SKEW, kinds};
-use super::place::{Index, Owner, Place};
-use super::same_purchase::words_of;
+use super::charge_state::{self, ChargeState, ChargeStateSource, Contradiction, MergedCharge};
+use super::names::{ChargeAliases, IdPrefixMatch, MAX_PROVIDER_CLOCK_SKEW, compare_id_prefixes};
+use super::place::{CaseRowIndex, ChargeAttribution, PurchaseIdentity};
+use super::same_purchase::split_into_lowercase_words;
 use crate::case::{
-    AttemptState, Case, Charge, Coverage, KeyRecord, PaymentRow, RecordStep, Request, Transition,
-    Webhook, is_keyless,
+    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    ProviderNotQueryableReason, RecordRecoveryStep, UnpaidAttemptState, Webhook,
+    is_keyless_payment_id,
 };
 use payments::ids::{OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
-/// A purchase: one order of one client, or one key if there is no order.
+/// A purchase: one order of one client, or one idempotency key if there is no order.
 #[derive(Debug, Default)]
 pub(super) struct Purchase<'a> {
-    /// The name used in sentences: `order A1`.
+    /// The purchase's name as it appears in sentences, such as `order A1`.
     pub name: String,
     pub order: Option<String>,
     pub order_code: Option<&'a OrderId>,
     pub scope: Option<&'a str>,
-    pub charges: Vec<Placed<'a>>,
+    pub charges: Vec<LinkedCharge<'a>>,
     pub payments: Vec<&'a PaymentRow>,
-    /// Its payments that involve no provider. They are not in `payments`.
+    /// The purchase's payments that involve no provider. They are not in `payments`.
     pub other_methods: Vec<&'a PaymentRow>,
-    /// The state of those attempts that are known to have taken no money.
-    pub attempts: BTreeMap<RecordId, AttemptState>,
+    /// The state of each payment attempt that is known to have taken no money, by idempotency key.
+    pub attempts: BTreeMap<RecordId, UnpaidAttemptState>,
     pub keys: BTreeSet<RecordId>,
-    pub records: Vec<&'a KeyRecord>,
-    /// The requests of its keys, or for its order.
-    pub requests: Vec<&'a Request>,
-    /// Its payments that store the provider id of another purchase's charge, each with that charge.
+    pub records: Vec<&'a IdempotencyKeyRecord>,
+    /// The requests that used one of the purchase's keys, or that named its order.
+    pub requests: Vec<&'a LoggedApiRequest>,
+    /// The purchase's payments that store the provider id of another purchase's charge, each with that charge.
     pub claims: Vec<(&'a PaymentRow, String)>,
     /// Indexes into `charges`, by provider id and by payment.
     by_name: HashMap<String, usize>,
     by_payment: HashMap<*const PaymentRow, usize>,
 }
 
-/// A charge, with the key and payment that it belongs to.
+/// A charge, with the idempotency key and the payment that it belongs to.
 #[derive(Debug, Clone)]
-pub(super) struct Placed<'a> {
+pub(super) struct LinkedCharge<'a> {
     pub seen: MergedCharge<'a>,
     /// Our idempotency key for the charge, if it can be determined.
     pub key: Option<RecordId>,
-    /// The payment that records it.
+    /// The payment that records the charge.
     pub payment: Option<&'a PaymentRow>,
-    /// Whether it is a hold whose capture is listed under another id.
+    /// Whether the charge is an authorisation hold whose capture is listed under another id.
     pub is_authorisation: bool,
 }
 
-impl Placed<'_> {
+impl LinkedCharge<'_> {
     /// Returns the charge's key, unless it is the placeholder for a payment without a key.
     pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
-        self.key.as_ref().filter(|key| !is_keyless(key))
+        self.key.as_ref().filter(|key| !is_keyless_payment_id(key))
     }
 }
 
 #[derive(Debug)]
-pub(super) struct CaseFacts<'a> {
+pub(super) struct EvidenceByPurchase<'a> {
     pub case: &'a Case,
     pub purchases: Vec<Purchase<'a>>,
-    /// The ids that name the same charge.
-    pub names: Names<'a>,
-    /// Changes by payment, in time order.
-    pub transitions: BTreeMap<&'a str, Vec<&'a Transition>>,
-    /// The contradictions among the rows.
+    /// The groups of provider ids that name the same charge.
+    pub names: ChargeAliases<'a>,
+    /// The status changes of each payment, in time order.
+    pub transitions: BTreeMap<&'a str, Vec<&'a PaymentStatusChange>>,
+    /// The contradictions among the support case's evidence rows.
     pub contradictions: Vec<Contradiction>,
     /// Refund and dispute events whose charge is not known.
     pub loose_events: Vec<&'a Webhook>,
 }
 
-pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
+pub(super) fn group_into_purchases(case: &Case) -> EvidenceByPurchase<'_> {
     let mut contradictions = Vec::new();
-    let mut names = Names::new(case);
+    let mut names = ChargeAliases::new(case);
     let mut loose_events = Vec::new();
-    let seen = charge_state::all(case, &mut names, &mut contradictions, &mut loose_events);
-    let payments = distinct(
+    let seen =
+        charge_state::merge_case_charges(case, &mut names, &mut contradictions, &mut loose_events);
+    let payments = latest_payment_versions(
         case.payments.as_deref().unwrap_or_default(),
         &mut contradictions,
     );
-    let index = Index::new(case, &names, &payments);
-    let mut purchases: BTreeMap<Place, Purchase<'_>> = BTreeMap::new();
+    let index = CaseRowIndex::new(case, &names, &payments);
+    let mut purchases: BTreeMap<PurchaseIdentity, Purchase<'_>> = BTreeMap::new();
 
     for payment in &payments {
-        let purchase = purchases.entry(index.payment(payment)).or_default();
-        purchase.set_scope(payment.scope.as_ref());
+        let purchase = purchases
+            .entry(index.purchase_of_payment(payment))
+            .or_default();
+        purchase.set_idempotency_scope(payment.scope.as_ref());
         purchase.keys.extend(payment.record_id());
         purchase.order_code = purchase.order_code.max(payment.order_code.as_ref());
-        if payment.coverage == Some(Coverage::OtherMethod) {
+        if payment.coverage == Some(ProviderNotQueryableReason::OtherMethod) {
             purchase.other_methods.push(payment);
         } else {
             purchase.payments.push(payment);
@@ -98,35 +102,37 @@ pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
     for request in case.requests.as_deref().unwrap_or_default() {
         let id = request.record_id();
         let at = match (&id, &request.order) {
-            (_, Some(order)) => index.order(order, request.scope.as_ref()),
-            (Some(id), None) => index.key(id),
+            (_, Some(order)) => index.purchase_of_order(order, request.scope.as_ref()),
+            (Some(id), None) => index.purchase_of_idempotency_key(id),
             (None, None) => continue,
         };
         let purchase = purchases.entry(at).or_default();
-        purchase.set_scope(request.scope.as_ref());
+        purchase.set_idempotency_scope(request.scope.as_ref());
         purchase.keys.extend(id);
         purchase.requests.push(request);
     }
-    let mut orders = purchases.keys().filter(|at| matches!(at, Place::Order(..)));
+    let mut orders = purchases
+        .keys()
+        .filter(|at| matches!(at, PurchaseIdentity::Order(..)));
     let only_order = match (orders.next(), orders.next()) {
-        (Some(Place::Order(scope, order)), None) => Some((scope.clone(), order.clone())),
+        (Some(PurchaseIdentity::Order(scope, order)), None) => Some((scope.clone(), order.clone())),
         _ => None,
     };
     for record in case.records.as_deref().unwrap_or_default() {
         let Some(id) = record.record_id() else {
             continue;
         };
-        let at = match (index.key(&id), &only_order) {
+        let at = match (index.purchase_of_idempotency_key(&id), &only_order) {
             // If the case has only one order, records of the same scope belong to it.
-            (Place::Key(mine, _), Some((of, order)))
+            (PurchaseIdentity::Key(mine, _), Some((of, order)))
                 if of.as_ref().is_none_or(|of| *of == mine) =>
             {
-                Place::Order(of.clone(), order.clone())
+                PurchaseIdentity::Order(of.clone(), order.clone())
             }
             (at, _) => at,
         };
         let purchase = purchases.entry(at).or_default();
-        purchase.set_scope(record.scope.as_ref());
+        purchase.set_idempotency_scope(record.scope.as_ref());
         purchase.keys.insert(id);
         purchase.records.push(record);
     }
@@ -136,21 +142,23 @@ pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
     };
     let mut claims = Vec::new();
     for (nth, mut one) in seen.into_iter().enumerate() {
-        let Owner {
+        let ChargeAttribution {
             place: at,
             key,
             payment,
             claimed_by,
             warning,
-        } = index.charge(&one);
+        } = index.attribute_charge_to_purchase(&one);
         one.warning = one.warning.or(warning);
-        claims.extend(
-            claimed_by
-                .into_iter()
-                .map(|payment| (index.payment(payment), payment, one.name.clone())),
-        );
+        claims.extend(claimed_by.into_iter().map(|payment| {
+            (
+                index.purchase_of_payment(payment),
+                payment,
+                one.name.clone(),
+            )
+        }));
         // A charge with none of our ids is assigned to the case's purchase, if there is only one.
-        if at.is_none() && one.source == Source::Reported && case.charges.is_some() {
+        if at.is_none() && one.source == ChargeStateSource::Reported && case.charges.is_some() {
             one.warning = one.warning.or(Some(
                 "a charge in a settlement report or a provider event has none of our ids",
             ));
@@ -158,10 +166,10 @@ pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
         let at = at
             .or_else(|| only.clone())
             .unwrap_or_else(|| match one.name.as_str() {
-                "" => Place::Charge(format!("without a provider id ({nth})")),
-                name => Place::Charge(name.to_owned()),
+                "" => PurchaseIdentity::Charge(format!("without a provider id ({nth})")),
+                name => PurchaseIdentity::Charge(name.to_owned()),
             });
-        purchases.entry(at).or_default().charges.push(Placed {
+        purchases.entry(at).or_default().charges.push(LinkedCharge {
             seen: one,
             key,
             payment,
@@ -180,12 +188,14 @@ pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
             .order_code
             .map_or_else(|| at.name(), |code| format!("order {code}"));
         purchase.attempts = purchase
-            .steps(case)
+            .recovery_steps(case)
             .filter_map(|step| step.record_id().zip(step.attempt))
             .collect();
         purchase.order = match at {
-            Place::Order(_, order) => Some(order.clone()),
-            Place::Key(..) | Place::Payment(_) | Place::Charge(_) => None,
+            PurchaseIdentity::Order(_, order) => Some(order.clone()),
+            PurchaseIdentity::Key(..)
+            | PurchaseIdentity::Payment(_)
+            | PurchaseIdentity::Charge(_) => None,
         };
         purchase
             .payments
@@ -204,37 +214,40 @@ pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
                 &b.seen.name,
             ))
         });
-        assign_payments(case, purchase, &index);
+        assign_unlinked_charges(case, purchase, &index);
         pair_authorisation_with_capture(purchase);
-        purchase.number();
+        purchase.index_charges();
     }
     contradictions.sort();
     contradictions.dedup();
-    CaseFacts {
+    EvidenceByPurchase {
         case,
         purchases: purchases.into_values().collect(),
         names,
-        transitions: changes(case),
+        transitions: status_changes_by_payment(case),
         contradictions,
         loose_events,
     }
 }
 
-/// Assigns a key or payment to each charge that names none, if there is only one candidate.
-fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) {
+/// Assigns an idempotency key or a payment to each charge that names none, if there is only one candidate.
+fn assign_unlinked_charges(case: &Case, purchase: &mut Purchase<'_>, index: &CaseRowIndex<'_>) {
     // If the provider receives our keys, a different provider key belongs to a key that is not in
     // this case.
-    let reported = purchase
-        .charges
-        .iter()
-        .any(|charge| sent(charge).is_some_and(|sent| index.key_within(sent).is_some()));
-    let foreign =
-        |charge: &Placed<'_>| reported && sent(charge).is_some_and(|sent| !sent.is_empty());
+    let reported = purchase.charges.iter().any(|charge| {
+        provider_key_of_charge(charge)
+            .is_some_and(|sent| index.extract_our_idempotency_key(sent).is_some())
+    });
+    let foreign = |charge: &LinkedCharge<'_>| {
+        reported && provider_key_of_charge(charge).is_some_and(|sent| !sent.is_empty())
+    };
     if let (Some(only), 1) = (purchase.keys.first().cloned(), purchase.keys.len()) {
         // All keys are known only if the requests are available. Otherwise the provider keys have
         // to share a prefix.
-        let stem =
-            |charge: &Placed<'_>| sent(charge).and_then(|sent| words_of(sent).into_iter().next());
+        let stem = |charge: &LinkedCharge<'_>| {
+            provider_key_of_charge(charge)
+                .and_then(|sent| split_into_lowercase_words(sent).into_iter().next())
+        };
         let known: Vec<String> = purchase
             .charges
             .iter()
@@ -271,19 +284,20 @@ fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) 
         let before = payment
             .created_at
             .zip(charge.seen.at)
-            .is_none_or(|(made, taken)| PROVIDER_SKEW.before(made) <= taken);
+            .is_none_or(|(made, taken)| MAX_PROVIDER_CLOCK_SKEW.before(made) <= taken);
         if before {
             charge.payment = Some(payment);
         }
     }
 }
 
-/// Some providers give a capture an id of its own. A paid row that stores the hold's id is then the capture's row too.
+/// Links a capture to the paid payment that stores the id of its authorisation hold, because some providers give a
+/// capture an id of its own.
 fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
     let (mut standing, others): (Vec<_>, Vec<_>) = purchase
         .charges
         .iter_mut()
-        .partition(|charge| charge.seen.state.stands());
+        .partition(|charge| charge.seen.state.merchant_has_money());
     let [capture] = standing.as_mut_slice() else {
         return;
     };
@@ -293,7 +307,7 @@ fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
             && hold
                 .payment
                 .is_some_and(|row| row.status == Some(PaymentStatus::Succeeded))
-            && kinds(&hold.seen.name, &capture.seen.name) != Kinds::Same
+            && compare_id_prefixes(&hold.seen.name, &capture.seen.name) != IdPrefixMatch::Same
             && hold.seen.currency == capture.seen.currency
             && hold.seen.at <= capture.seen.at
             && limit
@@ -310,8 +324,8 @@ fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
     }
 }
 
-fn changes(case: &Case) -> BTreeMap<&str, Vec<&Transition>> {
-    let mut all: BTreeMap<&str, Vec<&Transition>> = BTreeMap::new();
+fn status_changes_by_payment(case: &Case) -> BTreeMap<&str, Vec<&PaymentStatusChange>> {
+    let mut all: BTreeMap<&str, Vec<&PaymentStatusChange>> = BTreeMap::new();
     for change in case.transitions.as_deref().unwrap_or_default() {
         if let Some(payment) = &change.payment {
             all.entry(payment.as_str()).or_default().push(change);
@@ -325,7 +339,7 @@ fn changes(case: &Case) -> BTreeMap<&str, Vec<&Transition>> {
 
 /// Returns the latest version of each payment. Two different versions with the same time are a
 /// contradiction.
-fn distinct<'a>(
+fn latest_payment_versions<'a>(
     rows: &'a [PaymentRow],
     contradictions: &mut Vec<Contradiction>,
 ) -> Vec<&'a PaymentRow> {
@@ -354,7 +368,7 @@ fn distinct<'a>(
                 .zip(row.updated_at)
                 .is_some_and(|(before, then)| before < then);
             if before != row && !later {
-                contradictions.push(Contradiction::about(
+                contradictions.push(Contradiction::about_charge_or_payment(
                     id.as_str(),
                     format!("payment {id} appears twice with different values"),
                 ));
@@ -367,31 +381,36 @@ fn distinct<'a>(
 
 impl<'a> Purchase<'a> {
     /// Returns the charges that were captured and are not refunded.
-    pub(super) fn standing(&self) -> impl Iterator<Item = &Placed<'a>> {
+    pub(super) fn unrefunded_charges(&self) -> impl Iterator<Item = &LinkedCharge<'a>> {
         self.charges
             .iter()
-            .filter(|charge| charge.seen.state.stands())
+            .filter(|charge| charge.seen.state.merchant_has_money())
     }
 
-    /// The steps of its keys.
-    pub(super) fn steps<'c>(&'c self, case: &'c Case) -> impl Iterator<Item = &'c RecordStep> {
+    /// Returns the recovery steps for this purchase's idempotency records.
+    pub(super) fn recovery_steps<'c>(
+        &'c self,
+        case: &'c Case,
+    ) -> impl Iterator<Item = &'c RecordRecoveryStep> {
         let is_own =
-            |step: &&RecordStep| step.record_id().is_some_and(|id| self.keys.contains(&id));
+            |step: &&RecordRecoveryStep| step.record_id().is_some_and(|id| self.keys.contains(&id));
         case.steps.iter().filter(is_own)
     }
 
-    /// The state of a key's attempt, if it is known to have taken no money.
-    pub(super) fn attempt(&self, id: Option<RecordId>) -> Option<AttemptState> {
+    /// Returns the state of the payment attempt with this idempotency key, if it is known to have taken no money.
+    pub(super) fn unpaid_attempt_state(&self, id: Option<RecordId>) -> Option<UnpaidAttemptState> {
         self.attempts.get(&id?).copied()
     }
 
     /// The payments without a final state, except those whose attempt is known to be over.
-    pub(super) fn open(&self) -> impl Iterator<Item = &'a PaymentRow> + '_ {
+    pub(super) fn open_payments(&self) -> impl Iterator<Item = &'a PaymentRow> + '_ {
         self.payments
             .iter()
             .copied()
             .filter(|row| !row.is_refunded())
-            .filter(|row| self.attempt(row.record_id()) != Some(AttemptState::Over))
+            .filter(|row| {
+                self.unpaid_attempt_state(row.record_id()) != Some(UnpaidAttemptState::Over)
+            })
             .filter(|payment| match &payment.status {
                 Some(
                     PaymentStatus::Created
@@ -404,20 +423,20 @@ impl<'a> Purchase<'a> {
             })
     }
 
-    /// The records still being worked on.
-    pub(super) fn processing(&self) -> impl Iterator<Item = &'a KeyRecord> + '_ {
+    /// Returns the purchase's idempotency records that are still in progress.
+    pub(super) fn unfinished_records(&self) -> impl Iterator<Item = &'a IdempotencyKeyRecord> + '_ {
         self.records.iter().copied().filter(|record| {
             record
                 .status
                 .as_deref()
                 .is_some_and(|status| status != "done")
-                && self.attempt(record.record_id()) != Some(AttemptState::Over)
+                && self.unpaid_attempt_state(record.record_id()) != Some(UnpaidAttemptState::Over)
         })
     }
 
     /// Whether the service may have charged for a request without storing any row, as after a
     /// rollback.
-    pub(super) fn may_be_lost(&self) -> bool {
+    pub(super) fn may_have_unrecorded_charge(&self) -> bool {
         let is_rejected_early =
             |status: u16| (400..500).contains(&status) && !matches!(status, 402 | 408 | 409);
         self.payments.is_empty()
@@ -427,9 +446,9 @@ impl<'a> Purchase<'a> {
             })
     }
 
-    /// Whether one of its records has an active lease, so that a worker may be processing it.
-    pub(super) fn at_work(&self, now: Option<Instant>) -> bool {
-        self.processing().any(|record| {
+    /// Whether one of the purchase's idempotency records has an active lease, so that a worker may be processing it.
+    pub(super) fn has_active_lease(&self, now: Option<Instant>) -> bool {
+        self.unfinished_records().any(|record| {
             record
                 .locked_until
                 .zip(now)
@@ -437,20 +456,21 @@ impl<'a> Purchase<'a> {
         })
     }
 
-    pub(super) fn charge_of(&self, payment: &PaymentRow) -> Option<&Placed<'a>> {
+    pub(super) fn charge_for_payment(&self, payment: &PaymentRow) -> Option<&LinkedCharge<'a>> {
         self.by_payment
             .get(&std::ptr::from_ref(payment))
             .and_then(|nth| self.charges.get(*nth))
     }
 
-    pub(super) fn charge(&self, name: &str) -> Option<&Placed<'a>> {
+    pub(super) fn charge_by_provider_id(&self, name: &str) -> Option<&LinkedCharge<'a>> {
         self.by_name
             .get(name)
             .and_then(|nth| self.charges.get(*nth))
     }
 
-    /// Sets the scope. If rows name several, the first in alphabetical order wins, so row order does not matter.
-    fn set_scope(&mut self, scope: Option<&'a Scope>) {
+    /// Sets the namespace of the purchase's idempotency keys. If rows name several, the first in alphabetical order
+    /// wins, so row order does not matter.
+    fn set_idempotency_scope(&mut self, scope: Option<&'a Scope>) {
         let scope = scope.map(Scope::as_str);
         self.scope = match (self.scope, scope) {
             (Some(known), Some(new)) => Some(known.min(new)),
@@ -458,8 +478,8 @@ impl<'a> Purchase<'a> {
         };
     }
 
-    /// Indexes its charges, of which there may be a hundred thousand.
-    fn number(&mut self) {
+    /// Indexes the purchase's charges by provider id and by payment, because there may be a hundred thousand of them.
+    fn index_charges(&mut self) {
         for (nth, charge) in self.charges.iter().enumerate() {
             self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
             if let Some(payment) = charge.payment {
@@ -470,24 +490,30 @@ impl<'a> Purchase<'a> {
         }
     }
 
-    /// Returns the earliest request or payment with this key. Charges are ignored, because the
+    /// Returns the time of the earliest request or payment with this idempotency key. Charges are ignored, because the
     /// provider has its own clock.
-    pub(super) fn first_use(&self, id: &RecordId) -> Option<Instant> {
-        let requests = self.requests.iter().filter(|row| row.is_of(id));
-        let payments = self.payments.iter().filter(|row| row.is_of(id));
+    pub(super) fn first_use_time_of_key(&self, id: &RecordId) -> Option<Instant> {
+        let requests = self.requests.iter().filter(|row| row.belongs_to_record(id));
+        let payments = self.payments.iter().filter(|row| row.belongs_to_record(id));
         requests
             .filter_map(|row| row.at)
             .chain(payments.filter_map(|row| row.created_at))
             .min()
     }
 
-    pub(super) fn record(&self, id: &RecordId) -> Option<&'a KeyRecord> {
-        self.records.iter().copied().find(|record| record.is_of(id))
+    pub(super) fn idempotency_record_for_key(
+        &self,
+        id: &RecordId,
+    ) -> Option<&'a IdempotencyKeyRecord> {
+        self.records
+            .iter()
+            .copied()
+            .find(|record| record.belongs_to_record(id))
     }
 }
 
-/// Returns the provider key of a charge, or `Some("")` if it was sent without one.
-pub(super) fn sent<'a>(charge: &Placed<'a>) -> Option<&'a str> {
+/// Returns the idempotency key that was sent to the provider with a charge, or `Some("")` if it was sent without one.
+pub(super) fn provider_key_of_charge<'a>(charge: &LinkedCharge<'a>) -> Option<&'a str> {
     charge
         .seen
         .charge

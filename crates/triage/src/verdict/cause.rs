@@ -5,9 +5,9 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::case_facts::{CaseFacts, Placed, Purchase};
+use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::ids::RecordId;
-use payments::time::{Instant, Seconds, clock, format_duration};
+use payments::time::{Instant, Seconds, format_duration, format_time_of_day};
 
 mod charge_without_payment;
 mod key_expired;
@@ -43,9 +43,9 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Returns every cause that can be detected, and so searched for.
-    pub fn shown() -> impl Iterator<Item = Self> {
-        KNOWN
+    /// Returns every cause of a double charge that can be detected, and so searched for.
+    pub fn detectable_causes() -> impl Iterator<Item = Self> {
+        CAUSE_DETECTORS
             .iter()
             .map(|(cause, _)| *cause)
             .chain([Self::GlobalKey])
@@ -67,7 +67,7 @@ impl Cause {
     }
 
     /// Describes the cause in a sentence without ids.
-    pub fn sentence(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::KeyExpired => "the retry arrived after the key had expired",
             Self::RecordDeleted => "the record was deleted, and the retry charged again",
@@ -85,7 +85,7 @@ impl Cause {
     }
 
     /// Returns the query in `queries/questions` that finds other cases with this cause.
-    pub fn query(self) -> &'static str {
+    pub fn similar_cases_query_name(self) -> &'static str {
         match self {
             Self::KeyExpired => "get_others_key_expired",
             Self::RecordDeleted => "get_others_record_deleted",
@@ -102,36 +102,62 @@ impl Cause {
     }
 }
 
-/// A function that describes the evidence for a cause in one sentence, if there is any.
-type Shows = fn(&Twice<'_, '_>) -> Option<String>;
+/// A function that describes the evidence for one cause of a double charge in a sentence, if there is any.
+type DoubleChargeCauseDetector = fn(&DoubleChargedPurchase<'_, '_>) -> Option<String>;
 
-/// Every detectable cause, in order of precedence.
-const KNOWN: &[(Cause, Shows)] = &[
-    (Cause::KeyExpired, key_expired::shows),
-    (Cause::RecordDeleted, record_deleted::shows),
-    (Cause::TimeoutMarkedFailed, timeout_marked_failed::shows),
-    (Cause::LeaseTooShort, lease_too_short::shows),
-    (Cause::UnstableProviderKey, unstable_provider_key::shows),
-    (Cause::NoProviderKey, no_provider_key::shows),
-    (Cause::NewKeyPerAttempt, new_key_per_attempt::shows),
-    (Cause::ChargeWithoutPayment, charge_without_payment::shows),
+/// The detector for each cause of a double charge, in order of precedence.
+const CAUSE_DETECTORS: &[(Cause, DoubleChargeCauseDetector)] = &[
+    (
+        Cause::KeyExpired,
+        key_expired::detect_expired_idempotency_key,
+    ),
+    (
+        Cause::RecordDeleted,
+        record_deleted::detect_deleted_idempotency_record,
+    ),
+    (
+        Cause::TimeoutMarkedFailed,
+        timeout_marked_failed::detect_timeout_marked_failed,
+    ),
+    (
+        Cause::LeaseTooShort,
+        lease_too_short::detect_lease_too_short,
+    ),
+    (
+        Cause::UnstableProviderKey,
+        unstable_provider_key::explain_unstable_provider_key,
+    ),
+    (
+        Cause::NoProviderKey,
+        no_provider_key::detect_missing_provider_key,
+    ),
+    (
+        Cause::NewKeyPerAttempt,
+        new_key_per_attempt::detect_new_key_per_attempt,
+    ),
+    (
+        Cause::ChargeWithoutPayment,
+        charge_without_payment::detect_charge_without_payment,
+    ),
 ];
 
 /// The maximum difference between our own clocks.
-pub(super) const OWN_SKEW: Seconds = Seconds(5);
+pub(super) const MAX_INTERNAL_CLOCK_SKEW: Seconds = Seconds(5);
 
 /// A purchase with several charges that are not refunded.
-pub(super) struct Twice<'a, 'b> {
-    pub case_facts: &'b CaseFacts<'a>,
+pub(super) struct DoubleChargedPurchase<'a, 'b> {
+    pub case_facts: &'b EvidenceByPurchase<'a>,
     pub purchase: &'b Purchase<'a>,
-    /// Those charges, earliest first.
-    pub standing: Vec<&'b Placed<'a>>,
+    /// The charges that are not refunded, earliest first.
+    pub standing: Vec<&'b LinkedCharge<'a>>,
 }
 
-impl<'a> Twice<'a, '_> {
-    /// Returns a key that made more than one of the charges, with its first two charges.
-    pub(super) fn same_key(&self) -> Option<(&RecordId, [&Placed<'a>; 2])> {
-        let mut first: HashMap<&RecordId, &Placed<'a>> = HashMap::new();
+impl<'a> DoubleChargedPurchase<'a, '_> {
+    /// Returns an idempotency key that made more than one of the charges, with its first two charges.
+    pub(super) fn idempotency_key_charged_twice(
+        &self,
+    ) -> Option<(&RecordId, [&LinkedCharge<'a>; 2])> {
+        let mut first: HashMap<&RecordId, &LinkedCharge<'a>> = HashMap::new();
         self.standing.iter().find_map(|charge| {
             let key = charge.idempotency_key()?;
             first
@@ -142,20 +168,22 @@ impl<'a> Twice<'a, '_> {
 }
 
 /// Returns the cause of a double charge, and a sentence that describes the sequence of events.
-pub(super) fn find(twice: &Twice<'_, '_>) -> (Cause, Option<String>) {
-    let shown = KNOWN
+pub(super) fn find_double_charge_cause(
+    twice: &DoubleChargedPurchase<'_, '_>,
+) -> (Cause, Option<String>) {
+    let shown = CAUSE_DETECTORS
         .iter()
         .find_map(|(cause, shows)| Some((*cause, Some(shows(twice)?))));
     shown.unwrap_or((Cause::Unknown, None))
 }
 
 /// Formats a time for a sentence, even if it is not known.
-pub(super) fn at(instant: Option<Instant>) -> String {
-    instant.map_or_else(|| "an unknown time".to_owned(), clock)
+pub(super) fn format_optional_time(instant: Option<Instant>) -> String {
+    instant.map_or_else(|| "an unknown time".to_owned(), format_time_of_day)
 }
 
 /// Formats the delay between two times, such as ` (31m later)`, if both are known.
-pub(super) fn later(first: Option<Instant>, second: Option<Instant>) -> String {
+pub(super) fn format_delay_suffix(first: Option<Instant>, second: Option<Instant>) -> String {
     match (first, second) {
         (Some(first), Some(second)) if second > first => {
             format!(

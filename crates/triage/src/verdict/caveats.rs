@@ -3,12 +3,16 @@
 use super::case_facts::Purchase;
 use super::charge_state::ChargeState;
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Verdict};
 use payments::evidence::Class;
 
-pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
-    let charges = || purchase.standing().filter_map(|placed| placed.seen.charge);
+pub(super) fn apply_provider_caveats(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
+    let charges = || {
+        purchase
+            .unrefunded_charges()
+            .filter_map(|placed| placed.seen.charge)
+    };
     let returned = || {
         let all = purchase.charges.iter().map(|placed| &placed.seen);
         all.filter(|seen| matches!(seen.state, ChargeState::Refunded | ChargeState::ChargedBack))
@@ -17,8 +21,8 @@ pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     };
     // The merchant may still have a part of such a charge.
     if returned().next().is_some() {
-        judged.at_most(Confidence::Medium);
-        judged.needs.insert(Need::Person);
+        judged.cap_confidence(Confidence::Medium);
+        judged.needs.insert(FollowUpNeed::Person);
     }
     for caveat in charges()
         .chain(returned())
@@ -34,11 +38,11 @@ pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
         .iter()
         .filter_map(|placed| placed.seen.charge);
     if judged.verdict == Verdict::InDoubt
-        && judged.needs.contains(&Need::Person)
+        && judged.needs.contains(&FollowUpNeed::Person)
         && all.any(|charge| charge.class == Some(Class::Unrecognised))
     {
         judged.verdict = Verdict::NotKnown;
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
     }
     // "Charged once" stays true after a refund, but these two verdicts claim that the merchant
     // still has the money.
@@ -47,10 +51,10 @@ pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
         Verdict::PaidNotRecorded | Verdict::ChargedTwice
     );
     if claims_money && charges().any(|charge| !charge.refund_visibility.is_shown()) {
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
         // One of the charges may have been refunded already.
-        if judged.needs.remove(&Need::RefundOne) {
-            judged.needs.insert(Need::Person);
+        if judged.needs.remove(&FollowUpNeed::RefundOne) {
+            judged.needs.insert(FollowUpNeed::Person);
         }
     }
 }

@@ -7,33 +7,36 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::super::case::{Case, Charge, SettlementLine, Webhook};
-use super::names::{Kinds, Known, Names, kinds, name};
-use super::report::{Lines, settled};
+use super::names::{
+    ChargeAliases, IdPrefixMatch, SettlementMatchCandidate, compare_id_prefixes,
+    non_empty_provider_ref,
+};
+use super::report::{ChargeSettlementLines, group_lines_by_charge};
 use super::{events, merge_rows};
-use payments::evidence::reported::{Says, says};
+use payments::evidence::reported::{ChargeChangeKind, charge_change_for_event_name};
 use payments::evidence::{Class, DisputeState, RefundState};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
-/// Facts that cannot all be true.
+/// A conflict between sources whose statements cannot all be true.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Contradiction {
-    /// The affected charge or payment, or `None` if the whole case is affected.
+    /// The id of the affected charge or payment, or `None` if the whole support case is affected.
     pub about: Option<String>,
-    /// A sentence without its full stop.
+    /// Describes the contradiction in one sentence, without the full stop.
     pub what: String,
 }
 
 impl Contradiction {
     /// Creates a contradiction that affects one charge or payment.
-    pub(super) fn about(about: &str, what: String) -> Self {
+    pub(super) fn about_charge_or_payment(about: &str, what: String) -> Self {
         Self {
             about: Some(about.to_owned()),
             what,
         }
     }
 
-    pub(super) fn of_all(what: &str) -> Self {
+    pub(super) fn affecting_whole_case(what: &str) -> Self {
         Self {
             about: None,
             what: what.to_owned(),
@@ -54,7 +57,7 @@ pub(super) enum ChargeState {
     ChargedBack,
     /// Captured and refunded.
     Refunded,
-    /// Authorised but not captured.
+    /// The charge is authorised but not captured.
     Held,
     Open,
     /// Declined or failed. No money moved.
@@ -63,37 +66,37 @@ pub(super) enum ChargeState {
 
 impl ChargeState {
     /// Whether the merchant still has the money.
-    pub(super) fn stands(self) -> bool {
+    pub(super) fn merchant_has_money(self) -> bool {
         matches!(self, Self::Taken | Self::Refunding | Self::Disputed)
     }
 
     /// Whether the charge took money at some time.
-    pub(super) fn was_taken(self) -> bool {
-        self.stands() || matches!(self, Self::ChargedBack | Self::Refunded)
+    pub(super) fn was_ever_captured(self) -> bool {
+        self.merchant_has_money() || matches!(self, Self::ChargedBack | Self::Refunded)
     }
 }
 
 /// The source of a charge's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum ChargeStateSource {
     Provider,
-    /// A settlement report or an event, which no later look-up has confirmed.
+    /// The state comes from a settlement report or a webhook event, and no later provider look-up has confirmed it.
     Reported,
-    /// Only our database: a payment or record that stores its id.
+    /// Only our database knows the charge: a payment or an idempotency record stores its id.
     Database,
 }
 
 /// One charge, merged from all sources.
 #[derive(Debug, Clone)]
 pub(super) struct MergedCharge<'a> {
-    /// The provider's id for it; empty when it has none.
+    /// The provider's id of the charge, or an empty string if the charge has none.
     pub name: String,
     /// The provider's row, if there is one. Of several rows for one charge, this is the most
     /// complete.
     pub charge: Option<&'a Charge>,
-    /// The report's line, when there is one.
+    /// The charge's line in the settlement report, if there is one.
     pub line: Option<&'a SettlementLine>,
-    pub source: Source,
+    pub source: ChargeStateSource,
     pub state: ChargeState,
     /// The captured amount minus refunds, in minor units, if known.
     pub kept: Option<i64>,
@@ -102,13 +105,13 @@ pub(super) struct MergedCharge<'a> {
     pub currency: Option<&'a String>,
     pub at: Option<Instant>,
     pub asked_at: Option<Instant>,
-    /// An uncertainty about it that is not a contradiction.
+    /// An uncertainty about the charge that is not a contradiction.
     pub warning: Option<&'a str>,
 }
 
 impl MergedCharge<'_> {
     /// Creates a charge of which only the id is known.
-    pub(super) fn new(name: &str, source: Source, at: Option<Instant>) -> Self {
+    pub(super) fn new(name: &str, source: ChargeStateSource, at: Option<Instant>) -> Self {
         Self {
             name: name.to_owned(),
             charge: None,
@@ -124,10 +127,10 @@ impl MergedCharge<'_> {
         }
     }
 
-    /// Whether it has taken nothing, and only the customer can change that.
+    /// Whether the charge has taken no money, and only the customer can change that.
     pub(super) fn awaits_customer(&self) -> bool {
         self.state == ChargeState::Open
-            && self.source == Source::Provider
+            && self.source == ChargeStateSource::Provider
             && self
                 .charge
                 .is_some_and(|row| row.class == Some(Class::Open))
@@ -137,7 +140,7 @@ impl MergedCharge<'_> {
         self.charge?.declined_because.as_deref()
     }
 
-    /// Whether its last attempt failed, even if the customer could try again.
+    /// Whether the last attempt to pay this charge failed, even if the customer could try again.
     pub(super) fn is_declined(&self) -> bool {
         self.state == ChargeState::Refused
             || (self.awaits_customer() && self.decline_reason().is_some())
@@ -148,8 +151,8 @@ impl MergedCharge<'_> {
             .is_some_and(|row| row.dispute == Some(DisputeState::Won))
     }
 
-    /// The sum of its refunds that failed, in minor units.
-    pub(super) fn failed_refunds(&self) -> i64 {
+    /// Returns the sum of the charge's failed refunds, in minor units.
+    pub(super) fn failed_refund_amount(&self) -> i64 {
         let refunds = self.charge.into_iter().flat_map(|row| &row.refunds);
         refunds
             .filter(|refund| refund.state == RefundState::Failed)
@@ -159,50 +162,50 @@ impl MergedCharge<'_> {
 }
 
 /// Returns each charge of a case once, with its state.
-pub(super) fn all<'a>(
+pub(super) fn merge_case_charges<'a>(
     case: &'a Case,
-    names: &mut Names<'a>,
+    names: &mut ChargeAliases<'a>,
     contradictions: &mut Vec<Contradiction>,
     loose_events: &mut Vec<&'a Webhook>,
 ) -> Vec<MergedCharge<'a>> {
     let mut rows: BTreeMap<&'a str, Vec<&'a Charge>> = BTreeMap::new();
     let mut nameless = Vec::new();
     for charge in case.charges.iter().flatten() {
-        match name(charge.provider_ref.as_ref()) {
+        match non_empty_provider_ref(charge.provider_ref.as_ref()) {
             Some(name) => rows.entry(names.main(name)).or_default().push(charge),
             None => nameless.push(charge),
         }
     }
     let mut all: BTreeMap<&'a str, MergedCharge<'a>> = BTreeMap::new();
     for (name, rows) in &rows {
-        if let Some(seen) = merge_rows::merge(name, rows, contradictions) {
+        if let Some(seen) = merge_rows::merge_charge_rows(name, rows, contradictions) {
             all.insert(name, seen);
         }
     }
     if case.charges.is_none() {
-        from_our_database(case, names, &mut all);
+        add_charges_from_database(case, names, &mut all);
     }
-    add_report(case, names, &mut all, contradictions);
-    add_events(case, names, &mut all, contradictions, loose_events);
+    apply_settlement_report(case, names, &mut all, contradictions);
+    apply_webhook_events(case, names, &mut all, contradictions, loose_events);
     let mut all: Vec<MergedCharge<'a>> = all.into_values().collect();
     if !nameless.is_empty() {
-        contradictions.push(Contradiction::of_all(
+        contradictions.push(Contradiction::affecting_whole_case(
             "a charge has no provider id, so it cannot be distinguished from the others",
         ));
         // Two charges without an id may be the same one.
         all.extend(nameless.into_iter().map(|charge| MergedCharge {
             charge: Some(charge),
             state: ChargeState::Open,
-            ..MergedCharge::new("", Source::Provider, charge.created_at)
+            ..MergedCharge::new("", ChargeStateSource::Provider, charge.created_at)
         }));
     }
     all
 }
 
-/// Adds the charges that our database stores, for a case without a look-up.
-fn from_our_database<'a>(
+/// Adds the charges that our database stores, for a support case without a provider look-up.
+fn add_charges_from_database<'a>(
     case: &'a Case,
-    names: &Names<'a>,
+    names: &ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
 ) {
     let mut paid: Vec<_> = case
@@ -213,11 +216,15 @@ fn from_our_database<'a>(
         .collect();
     paid.sort_by_key(|row| (row.created_at, &row.id));
     for payment in paid {
-        if let Some(name) = name(payment.provider_ref.as_ref()) {
+        if let Some(name) = non_empty_provider_ref(payment.provider_ref.as_ref()) {
             all.entry(names.main(name)).or_insert_with(|| MergedCharge {
                 kept: payment.amount,
                 currency: payment.currency.as_ref(),
-                ..MergedCharge::new(names.main(name), Source::Database, payment.created_at)
+                ..MergedCharge::new(
+                    names.main(name),
+                    ChargeStateSource::Database,
+                    payment.created_at,
+                )
             });
         }
     }
@@ -228,23 +235,27 @@ fn from_our_database<'a>(
         if let (true, Some("done"), Some(name)) = (
             good,
             record.status.as_deref(),
-            name(record.provider_ref.as_ref()),
+            non_empty_provider_ref(record.provider_ref.as_ref()),
         ) {
             all.entry(names.main(name)).or_insert_with(|| {
-                MergedCharge::new(names.main(name), Source::Database, record.created_at)
+                MergedCharge::new(
+                    names.main(name),
+                    ChargeStateSource::Database,
+                    record.created_at,
+                )
             });
         }
     }
 }
 
 /// Applies the settlement report, which is written after the money has moved.
-fn add_report<'a>(
+fn apply_settlement_report<'a>(
     case: &'a Case,
-    names: &mut Names<'a>,
+    names: &mut ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
 ) {
-    let lines = settled(case, names);
+    let lines = group_lines_by_charge(case, names);
     if lines.is_empty() {
         return;
     }
@@ -252,10 +263,10 @@ fn add_report<'a>(
         .iter()
         .filter_map(|(name, lines)| Some((*name, lines.charge?)))
         .collect();
-    let known: Vec<Known<'a>> = all
+    let known: Vec<SettlementMatchCandidate<'a>> = all
         .iter()
         .filter(|(_, seen)| seen.state != ChargeState::Refused)
-        .map(|(name, seen)| Known {
+        .map(|(name, seen)| SettlementMatchCandidate {
             name,
             amount: seen
                 .kept
@@ -263,11 +274,13 @@ fn add_report<'a>(
                 .or(seen.charge.and_then(|row| row.amount)),
             currency: seen.currency.map(String::as_str),
             at: seen.at,
-            is_upper_limit: seen.source == Source::Database,
+            is_upper_limit: seen.source == ChargeStateSource::Database,
         })
         .collect();
-    let unsure = names.match_lines(&known, &paid, |name| {
-        lines.get(name).is_some_and(Lines::is_reduced)
+    let unsure = names.match_settlement_lines(&known, &paid, |name| {
+        lines
+            .get(name)
+            .is_some_and(ChargeSettlementLines::has_deductions)
     });
     for (_, seen) in all.iter_mut().filter(|(name, _)| unsure.contains(*name)) {
         seen.warning = Some(
@@ -275,25 +288,25 @@ fn add_report<'a>(
              most likely the same charge",
         );
     }
-    for (name, lines) in &settled(case, names) {
+    for (name, lines) in &group_lines_by_charge(case, names) {
         match all.get_mut(name) {
             Some(seen) => {
-                if let Some(what) = with_lines(seen, lines) {
-                    contradictions.push(Contradiction::about(name, what));
+                if let Some(what) = apply_settlement_lines(seen, lines) {
+                    contradictions.push(Contradiction::about_charge_or_payment(name, what));
                 }
             }
             None => {
                 if let Some(line) = lines.charge {
                     let mut seen = MergedCharge {
-                        kept: lines.taken(),
+                        kept: lines.captured_amount(),
                         currency: line.currency.as_ref(),
                         line: Some(line),
-                        ..MergedCharge::new(name, Source::Reported, line.at)
+                        ..MergedCharge::new(name, ChargeStateSource::Reported, line.at)
                     };
-                    if is_undone(&seen, lines) {
+                    if is_reversed_as_failed(&seen, lines) {
                         seen.state = ChargeState::Refused;
                     } else {
-                        subtract_returns(&mut seen, lines);
+                        subtract_refunds_and_chargebacks(&mut seen, lines);
                     }
                     all.insert(name, seen);
                 }
@@ -303,25 +316,31 @@ fn add_report<'a>(
 }
 
 /// Applies a charge's report lines to its state. Returns a contradiction, if there is one.
-fn with_lines<'a>(seen: &mut MergedCharge<'a>, lines: &Lines<'a>) -> Option<String> {
+fn apply_settlement_lines<'a>(
+    seen: &mut MergedCharge<'a>,
+    lines: &ChargeSettlementLines<'a>,
+) -> Option<String> {
     seen.line = lines.charge;
     let name = seen.name.clone();
-    if is_undone(seen, lines) {
-        if seen.state.stands() && seen.source == Source::Provider && is_newer(seen, lines) {
+    if is_reversed_as_failed(seen, lines) {
+        if seen.state.merchant_has_money()
+            && seen.source == ChargeStateSource::Provider
+            && is_lookup_newer_than_report(seen, lines)
+        {
             seen.state = ChargeState::Open;
             return Some(format!(
                 "the provider says that charge {name} was captured, but its settlement \
                  report says that it failed"
             ));
         }
-        if seen.state.stands() {
+        if seen.state.merchant_has_money() {
             seen.state = ChargeState::Refused;
-            seen.source = Source::Reported;
+            seen.source = ChargeStateSource::Reported;
         }
         return None;
     }
     if let Some(line) = lines.charge {
-        let taken = lines.taken();
+        let taken = lines.captured_amount();
         match seen.state {
             ChargeState::Refused => {
                 seen.state = ChargeState::Open;
@@ -337,7 +356,7 @@ fn with_lines<'a>(seen: &mut MergedCharge<'a>, lines: &Lines<'a>) -> Option<Stri
                     .is_none_or(|(asked, at)| asked < at) =>
             {
                 seen.state = ChargeState::Taken;
-                seen.source = Source::Reported;
+                seen.source = ChargeStateSource::Reported;
                 seen.kept = taken;
             }
             ChargeState::Held | ChargeState::Open => {
@@ -352,44 +371,47 @@ fn with_lines<'a>(seen: &mut MergedCharge<'a>, lines: &Lines<'a>) -> Option<Stri
             | ChargeState::Disputed
             | ChargeState::ChargedBack
             | ChargeState::Refunded => {
-                if seen.source == Source::Database {
-                    seen.source = Source::Reported;
-                    if lines.undone() > 0 {
+                if seen.source == ChargeStateSource::Database {
+                    seen.source = ChargeStateSource::Reported;
+                    if lines.uncollected_amount() > 0 {
                         seen.kept = taken;
                     }
                 }
             }
         }
     }
-    subtract_returns(seen, lines);
+    subtract_refunds_and_chargebacks(seen, lines);
     None
 }
 
 /// Whether the report reverses the whole charge as failed, as it does for a debit that bounced.
-fn is_undone(seen: &MergedCharge<'_>, lines: &Lines<'_>) -> bool {
+fn is_reversed_as_failed(seen: &MergedCharge<'_>, lines: &ChargeSettlementLines<'_>) -> bool {
     let asked_for = seen.charge.and_then(|row| row.amount);
-    let whole = lines.gross().or(asked_for).or(seen.kept);
-    lines.undone() > 0 && whole.is_some_and(|whole| lines.undone() >= whole)
+    let whole = lines.gross_amount().or(asked_for).or(seen.kept);
+    lines.uncollected_amount() > 0 && whole.is_some_and(|whole| lines.uncollected_amount() >= whole)
 }
 
-/// Whether the provider was asked after the last line that takes money back.
-fn is_newer(seen: &MergedCharge<'_>, lines: &Lines<'_>) -> bool {
+/// Whether the provider was asked about the charge after the last settlement report line that takes money back.
+fn is_lookup_newer_than_report(seen: &MergedCharge<'_>, lines: &ChargeSettlementLines<'_>) -> bool {
     (seen.asked_at.zip(lines.changed_at)).is_some_and(|(asked, changed)| asked >= changed)
 }
 
 /// Subtracts the report's refunds and chargebacks, but not those that the provider has explained since.
-fn subtract_returns(seen: &mut MergedCharge<'_>, lines: &Lines<'_>) {
+fn subtract_refunds_and_chargebacks(
+    seen: &mut MergedCharge<'_>,
+    lines: &ChargeSettlementLines<'_>,
+) {
     let taken = seen.kept.map(|kept| kept.saturating_add(seen.returned));
-    let mut refunded = lines.refunded();
-    let mut charged_back = lines.charged_back();
-    if seen.source == Source::Provider {
+    let mut refunded = lines.refunded_amount();
+    let mut charged_back = lines.chargeback_amount();
+    if seen.source == ChargeStateSource::Provider {
         // Some reports list a whole hold as the charge, and what was not captured as a refund.
-        let not_captured = lines.taken().zip(taken);
+        let not_captured = lines.captured_amount().zip(taken);
         let not_captured = not_captured.map_or(0, |(listed, taken)| listed.saturating_sub(taken));
         refunded = refunded.saturating_sub(not_captured.max(0));
     }
-    if is_newer(seen, lines) {
-        refunded = refunded.saturating_sub(seen.failed_refunds());
+    if is_lookup_newer_than_report(seen, lines) {
+        refunded = refunded.saturating_sub(seen.failed_refund_amount());
         if lines.refunds_are_a_credit() && seen.charge.is_some_and(|row| !row.refunds.is_empty()) {
             refunded = 0;
         }
@@ -400,12 +422,12 @@ fn subtract_returns(seen: &mut MergedCharge<'_>, lines: &Lines<'_>) {
     // The provider and the report may list the same refund, so use the larger figure and not the
     // sum.
     let returned = refunded.max(seen.returned).saturating_add(charged_back);
-    if seen.state.was_taken() && returned > seen.returned {
-        apply_refund(seen, taken, returned, charged_back > 0);
+    if seen.state.was_ever_captured() && returned > seen.returned {
+        apply_refund_or_chargeback(seen, taken, returned, charged_back > 0);
     }
 }
 
-fn apply_refund(
+fn apply_refund_or_chargeback(
     seen: &mut MergedCharge<'_>,
     taken: Option<i64>,
     returned: i64,
@@ -424,11 +446,11 @@ fn apply_refund(
     }
 }
 
-/// Applies the events. An event may use an id of its own, such as a refund's. If there is only one
-/// charge, it applies to that.
-fn add_events<'a>(
+/// Applies the provider's events to the charges. An event may use an id of its own, such as a refund's. If there is
+/// only one charge, the event applies to that charge.
+fn apply_webhook_events<'a>(
     case: &'a Case,
-    names: &Names<'a>,
+    names: &ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
     loose_events: &mut Vec<&'a Webhook>,
@@ -437,46 +459,62 @@ fn add_events<'a>(
         .payments
         .iter()
         .flatten()
-        .filter_map(|row| name(row.provider_ref.as_ref()))
+        .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref()))
         .chain(
             case.records
                 .iter()
                 .flatten()
-                .filter_map(|row| name(row.provider_ref.as_ref())),
+                .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref())),
         )
         .map(|name| names.main(name))
         .collect();
     let mut events: HashMap<&'a str, Vec<&'a Webhook>> = HashMap::new();
-    let mut reported: Vec<(Option<Says>, &'a Webhook)> = case
+    let mut reported: Vec<(Option<ChargeChangeKind>, &'a Webhook)> = case
         .webhooks
         .iter()
         .flatten()
-        .map(|event| (event.kind.as_deref().and_then(says), event))
+        .map(|event| {
+            (
+                event.kind.as_deref().and_then(charge_change_for_event_name),
+                event,
+            )
+        })
         .collect();
     // Process captures first, so that later events find their charge.
-    reported.sort_by_key(|(says, event)| (*says != Some(Says::Taken), event.at, &event.event));
+    reported.sort_by_key(|(says, event)| {
+        (
+            *says != Some(ChargeChangeKind::Taken),
+            event.at,
+            &event.event,
+        )
+    });
     for (says, event) in reported {
-        let Some(mut name) = name(event.provider_ref.as_ref()).map(|name| names.main(name)) else {
+        let Some(mut name) =
+            non_empty_provider_ref(event.provider_ref.as_ref()).map(|name| names.main(name))
+        else {
             continue;
         };
         if !all.contains_key(name) {
             let only = all.keys().next().copied().filter(|_| all.len() == 1);
             match (says, only) {
-                (Some(Says::Taken), _)
-                    if ours.contains(name) || (ours.is_empty() && !has_other_id(all, name)) =>
+                (Some(ChargeChangeKind::Taken), _)
+                    if ours.contains(name)
+                        || (ours.is_empty() && !has_id_with_other_prefix(all, name)) =>
                 {
                     let seen = MergedCharge {
                         kept: event.amount,
                         currency: event.currency.as_ref(),
-                        ..MergedCharge::new(name, Source::Reported, event.at)
+                        ..MergedCharge::new(name, ChargeStateSource::Reported, event.at)
                     };
                     all.insert(name, seen);
                 }
-                (Some(Says::Taken) | None, _) => continue,
+                (Some(ChargeChangeKind::Taken) | None, _) => continue,
                 // Two ids with the same prefix are different charges.
                 (Some(_), _)
                     if !all.is_empty()
-                        && all.keys().all(|known| kinds(known, name) == Kinds::Same) =>
+                        && all.keys().all(|known| {
+                            compare_id_prefixes(known, name) == IdPrefixMatch::Same
+                        }) =>
                 {
                     continue;
                 }
@@ -500,18 +538,19 @@ fn add_events<'a>(
     for (name, seen) in all {
         if let Some(events) = events.get_mut(name) {
             events.sort_by_key(|event| (event.at, &event.event));
-            if seen.source == Source::Database {
-                seen.source = Source::Reported;
+            if seen.source == ChargeStateSource::Database {
+                seen.source = ChargeStateSource::Reported;
             }
-            if let Some(what) = events::apply(seen, events) {
-                contradictions.push(Contradiction::about(name, what));
+            if let Some(what) = events::apply_charge_events(seen, events) {
+                contradictions.push(Contradiction::about_charge_or_payment(name, what));
             }
         }
     }
 }
 
-/// Whether a charge is known by an id of another kind: `ch_1` may be `pi_1`.
-fn has_other_id(all: &BTreeMap<&str, MergedCharge<'_>>, name: &str) -> bool {
+/// Whether a known charge has an id with a different prefix, so that both ids may name one charge, as `ch_1` and `pi_1`
+/// can.
+fn has_id_with_other_prefix(all: &BTreeMap<&str, MergedCharge<'_>>, name: &str) -> bool {
     all.keys()
-        .any(|known| kinds(known, name) == Kinds::Different)
+        .any(|known| compare_id_prefixes(known, name) == IdPrefixMatch::Different)
 }

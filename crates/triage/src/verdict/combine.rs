@@ -2,32 +2,32 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::asked::{About, about};
-use super::case_facts::{CaseFacts, Placed, Purchase};
+use super::asked::{PurchasesAskedAbout, select_purchases_asked_about};
+use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
-use super::next::{Need, next};
-use super::to_refund::surplus;
-use super::{Confidence, Next, OrderAnswer, Triage, Verdict, nearby, unattributed};
-use crate::case::Request;
+use super::next::{FollowUpNeed, next};
+use super::to_refund::surplus_charges_to_refund;
+use super::{Confidence, Next, OrderVerdict, SupportCaseVerdict, Verdict, nearby, unattributed};
+use crate::case::LoggedApiRequest;
 use payments::calibration::Calibration;
 use payments::money::{Currency, Money, Totals};
 use payments::time::{Seconds, age};
 
 /// Two orders this close together may be one purchase that was sent twice.
-const WITHIN_SECONDS: Seconds = Seconds(60);
+const DUPLICATE_ORDER_WINDOW: Seconds = Seconds(60);
 
-const SENTENCES: usize = 24;
+const MAX_REASON_SENTENCES: usize = 24;
 
 /// Returns the verdict of the most urgent purchase, merged with all others that have the same
 /// verdict.
-pub(super) fn answer(case_facts: &CaseFacts<'_>) -> Triage {
-    let purchases = match about(case_facts) {
-        About::Purchases(purchases) => purchases,
-        About::Absent(order) => {
+pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> SupportCaseVerdict {
+    let purchases = match select_purchases_asked_about(case_facts) {
+        PurchasesAskedAbout::Purchases(purchases) => purchases,
+        PurchasesAskedAbout::Absent(order) => {
             let why = format!(
                 "Order {order} was not checked: the data of this case covers only other orders."
             );
-            return triage(
+            return triage_from_verdict(
                 PurchaseVerdict::not_known(why),
                 Vec::new(),
                 Totals::default(),
@@ -38,13 +38,17 @@ pub(super) fn answer(case_facts: &CaseFacts<'_>) -> Triage {
         .iter()
         .map(|purchase| (*purchase, conclude::judge_purchase(case_facts, purchase)))
         .collect();
-    ones.sort_by_key(|(_, one)| urgency(one.verdict));
+    ones.sort_by_key(|(_, one)| verdict_urgency_rank(one.verdict));
     let orders = ones
         .iter()
-        .map(|(purchase, one)| order_answer(purchase, one))
+        .map(|(purchase, one)| summarise_order_verdict(purchase, one))
         .collect();
     let Some(verdict) = ones.first().map(|(_, one)| one.verdict) else {
-        return triage(nothing(case_facts), orders, Totals::default());
+        return triage_from_verdict(
+            judge_case_without_purchase(case_facts),
+            orders,
+            Totals::default(),
+        );
     };
     let (same, _): (Vec<_>, Vec<_>) = ones
         .into_iter()
@@ -52,15 +56,17 @@ pub(super) fn answer(case_facts: &CaseFacts<'_>) -> Triage {
     let twice = same
         .iter()
         .filter(|(_, one)| one.verdict == Verdict::ChargedTwice);
-    let too_much = twice.flat_map(|(purchase, _)| too_much(purchase)).collect();
+    let too_much = twice
+        .flat_map(|(purchase, _)| overcharged_amounts(purchase))
+        .collect();
     let paid: Vec<&Purchase<'_>> = same.iter().map(|(purchase, _)| *purchase).collect();
     let charges: BTreeSet<_> = same
         .iter()
         .flat_map(|(_, one)| one.charges.iter().cloned())
         .collect();
     let several = verdict == Verdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
-    let mut one = together(same);
-    if several && !apart(&paid) {
+    let mut one = merge_equal_verdicts(same);
+    if several && !are_distinct_purchases(&paid) {
         let why = "There are several unrefunded charges. An order id is missing, so it is not known \
          whether they are for one purchase.";
         one = PurchaseVerdict {
@@ -72,22 +78,26 @@ pub(super) fn answer(case_facts: &CaseFacts<'_>) -> Triage {
         one.note = None;
         one.because
             .insert(0, format!("{} purchases were paid, each once.", paid.len()));
-        if let Some(why) = may_be_one(&paid) {
+        if let Some(why) = explain_possible_duplicate_order(&paid) {
             one.because.insert(0, why);
-            one.needs.insert(Need::Person);
-            one.at_most(Confidence::Medium);
+            one.needs.insert(FollowUpNeed::Person);
+            one.cap_confidence(Confidence::Medium);
         }
     }
-    nearby::weigh(case_facts.case, &mut one);
-    one.because.truncate(SENTENCES);
-    triage(one, orders, too_much)
+    nearby::report_similar_customer_orders(case_facts.case, &mut one);
+    one.because.truncate(MAX_REASON_SENTENCES);
+    triage_from_verdict(one, orders, too_much)
 }
 
-fn triage(one: PurchaseVerdict, orders: Vec<OrderAnswer>, too_much: Totals) -> Triage {
+fn triage_from_verdict(
+    one: PurchaseVerdict,
+    orders: Vec<OrderVerdict>,
+    too_much: Totals,
+) -> SupportCaseVerdict {
     let mut charges = one.charges;
     charges.sort();
     charges.dedup();
-    Triage {
+    SupportCaseVerdict {
         verdict: one.verdict,
         cause: one.cause,
         note: one.note,
@@ -102,17 +112,20 @@ fn triage(one: PurchaseVerdict, orders: Vec<OrderAnswer>, too_much: Totals) -> T
     }
 }
 
-fn order_answer(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderAnswer {
+fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerdict {
     let next = next(&judged.needs);
-    OrderAnswer {
+    OrderVerdict {
         order: purchase.order.clone().map(payments::ids::OrderId::new),
         order_code: purchase.order_code.cloned(),
         verdict: judged.verdict,
         charges: judged.charges.clone(),
-        taken: purchase.standing().filter_map(amount).collect(),
+        taken: purchase
+            .unrefunded_charges()
+            .filter_map(net_captured_amount)
+            .collect(),
         next,
         to_refund: if next == Next::RefundOne {
-            surplus(purchase)
+            surplus_charges_to_refund(purchase)
         } else {
             Vec::new()
         },
@@ -121,7 +134,7 @@ fn order_answer(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderAnswe
 }
 
 /// Merges purchases that have the same verdict.
-fn together(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseVerdict {
+fn merge_equal_verdicts(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseVerdict {
     let mut all = all.into_iter().map(|(_, one)| one);
     let Some(mut first) = all.next() else {
         return PurchaseVerdict::not_known(String::new());
@@ -146,16 +159,22 @@ fn together(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseVerdict {
     first
 }
 
-/// Returns the verdict for a case that has no purchase.
-fn nothing(case_facts: &CaseFacts<'_>) -> PurchaseVerdict {
+/// Returns the verdict for a support case in which no purchase was found.
+fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseVerdict {
     let case = case_facts.case;
     if let Some(Calibration::Failed { why }) = &case.calibration {
         PurchaseVerdict::not_known(why.clone())
     } else if !case.unattributed.is_empty() {
-        let charges = case.unattributed.iter().take(SENTENCES);
+        let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
         PurchaseVerdict {
-            because: charges.map(unattributed::describe).collect(),
-            ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Medium, [Need::Person])
+            because: charges
+                .map(unattributed::describe_unattributed_charge)
+                .collect(),
+            ..PurchaseVerdict::new(
+                Verdict::NotKnown,
+                Confidence::Medium,
+                [FollowUpNeed::Person],
+            )
         }
     } else if case.charges.is_some() && case.payments.is_some() {
         let because =
@@ -172,7 +191,7 @@ fn nothing(case_facts: &CaseFacts<'_>) -> PurchaseVerdict {
 }
 
 /// Ranks verdicts. The most urgent one represents a case with several purchases.
-fn urgency(verdict: Verdict) -> u8 {
+fn verdict_urgency_rank(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::ChargedTwice => 0,
         Verdict::LatentDouble => 1,
@@ -186,7 +205,7 @@ fn urgency(verdict: Verdict) -> u8 {
 }
 
 /// Whether the paid purchases are clearly distinct, by their orders or by their scopes.
-fn apart(paid: &[&Purchase<'_>]) -> bool {
+fn are_distinct_purchases(paid: &[&Purchase<'_>]) -> bool {
     let scopes: BTreeSet<_> = paid.iter().filter_map(|purchase| purchase.scope).collect();
     if scopes.len() == paid.len() {
         return true;
@@ -210,25 +229,30 @@ fn apart(paid: &[&Purchase<'_>]) -> bool {
 
 /// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or
 /// the first got an error.
-fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
-    let mut paid: Vec<(&Purchase<'_>, &Placed<'_>)> = paid
+fn explain_possible_duplicate_order(paid: &[&Purchase<'_>]) -> Option<String> {
+    let mut paid: Vec<(&Purchase<'_>, &LinkedCharge<'_>)> = paid
         .iter()
-        .filter_map(|purchase| Some((*purchase, purchase.standing().next()?)))
+        .filter_map(|purchase| Some((*purchase, purchase.unrefunded_charges().next()?)))
         .collect();
     paid.sort_by_key(|(purchase, charge)| (charge.seen.at, &purchase.name));
     paid.windows(2).find_map(|pair| {
         let [(first, one), (second, other)] = pair else {
             return None;
         };
-        let same = price(one).is_some_and(|money| Some(money) == price(other))
-            && customer(first) == customer(second);
+        let same = requested_amount(one)
+            .is_some_and(|money| Some(money) == requested_amount(other))
+            && purchase_customer(first) == purchase_customer(second);
         let soon = one
             .seen
             .at
             .zip(other.seen.at)
-            .is_some_and(|(one, other)| age(one, other) <= WITHIN_SECONDS);
-        let failed = first.requests.iter().copied().any(was_an_error)
-            && !first.requests.iter().copied().any(was_good);
+            .is_some_and(|(one, other)| age(one, other) <= DUPLICATE_ORDER_WINDOW);
+        let failed = first
+            .requests
+            .iter()
+            .copied()
+            .any(got_server_error_or_timeout)
+            && !first.requests.iter().copied().any(got_success_response);
         let why = match (same, soon, failed) {
             (true, _, true) => "the customer was shown an error for the first purchase",
             (true, true, false) => "they have the same amount and were paid within seconds",
@@ -242,19 +266,19 @@ fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
     })
 }
 
-fn was_an_error(request: &Request) -> bool {
+fn got_server_error_or_timeout(request: &LoggedApiRequest) -> bool {
     request
         .status
         .is_some_and(|status| status >= 500 || status == 408)
 }
 
-fn was_good(request: &Request) -> bool {
+fn got_success_response(request: &LoggedApiRequest) -> bool {
     request
         .status
         .is_some_and(|status| (200..300).contains(&status))
 }
 
-fn customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
+fn purchase_customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
     purchase
         .payments
         .iter()
@@ -262,25 +286,28 @@ fn customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
 }
 
 /// Returns the requested amount of a charge, regardless of captures and refunds.
-fn price(charge: &Placed<'_>) -> Option<Money> {
+fn requested_amount(charge: &LinkedCharge<'_>) -> Option<Money> {
     let taken = || Some(charge.seen.kept?.saturating_add(charge.seen.returned));
     let asked = charge.seen.charge.and_then(|row| row.amount);
     Some(Money::new(asked.or_else(taken)?, charge.seen.currency?))
 }
 
-fn amount(charge: &Placed<'_>) -> Option<Money> {
+fn net_captured_amount(charge: &LinkedCharge<'_>) -> Option<Money> {
     Some(Money::new(charge.seen.kept?, charge.seen.currency?))
 }
 
 /// Returns the amounts to refund. If the charges to refund are not known, returns all but the
 /// largest charge.
-fn too_much(purchase: &Purchase<'_>) -> Vec<Money> {
-    let surplus = surplus(purchase);
+fn overcharged_amounts(purchase: &Purchase<'_>) -> Vec<Money> {
+    let surplus = surplus_charges_to_refund(purchase);
     if !surplus.is_empty() {
         return surplus.into_iter().map(|charge| charge.money).collect();
     }
     let mut largest: BTreeMap<Currency, (usize, i64)> = BTreeMap::new();
-    let standing: Vec<Money> = purchase.standing().filter_map(amount).collect();
+    let standing: Vec<Money> = purchase
+        .unrefunded_charges()
+        .filter_map(net_captured_amount)
+        .collect();
     for (nth, amount) in standing.iter().enumerate() {
         let known = largest
             .entry(amount.currency.clone())

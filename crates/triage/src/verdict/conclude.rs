@@ -2,33 +2,36 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::{CaseFacts, Placed, Purchase};
-use super::cause::{self, Twice};
-use super::charge_state::{ChargeState, Source};
-use super::next::Need;
-use super::same_purchase::{Proof, Relation, is_verification, relation};
-use super::{
-    Cause, Confidence, Note, Verdict, caveats, contradictions, findings, labels, note, order, proof,
+use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::cause::{self, DoubleChargedPurchase};
+use super::charge_state::{ChargeState, ChargeStateSource};
+use super::next::FollowUpNeed;
+use super::same_purchase::{
+    ChargeRelation, SamePurchaseCertainty, classify_charge_relation, is_card_verification,
 };
-use crate::case::MAY_BE_FOREIGN;
-use crate::case::{AttemptState, PaymentRow};
+use super::{
+    Cause, ChargedOnceNote, Confidence, Verdict, caveats, contradictions, findings, labels, note,
+    order, proof,
+};
+use crate::case::OTHER_DATABASE_CHARGE_WARNING;
+use crate::case::{PaymentRow, UnpaidAttemptState};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use payments::time::{Seconds, age, clock};
+use payments::time::{Seconds, age, format_time_of_day};
 
-/// A look-up that is older than this may have missed a refund or a dispute.
-const FRESH: Seconds = Seconds(300);
+/// A provider look-up that is older than this may have missed a refund or a dispute.
+const MAX_FRESH_LOOKUP_AGE: Seconds = Seconds(300);
 
 /// A charge that has waited for the customer for longer than this is not about to be paid.
-const IN_CHECKOUT: Seconds = Seconds(900);
+const ABANDONED_CHECKOUT_AGE: Seconds = Seconds(900);
 
 #[derive(Debug, Clone)]
 pub(super) struct PurchaseVerdict {
     pub verdict: Verdict,
     pub confidence: Confidence,
-    pub needs: BTreeSet<Need>,
+    pub needs: BTreeSet<FollowUpNeed>,
     pub cause: Option<Cause>,
-    pub note: Option<Note>,
+    pub note: Option<ChargedOnceNote>,
     pub story: Option<String>,
     pub because: Vec<String>,
     /// The charges that were captured and are not refunded.
@@ -39,7 +42,7 @@ impl PurchaseVerdict {
     pub(super) fn new(
         verdict: Verdict,
         confidence: Confidence,
-        needs: impl IntoIterator<Item = Need>,
+        needs: impl IntoIterator<Item = FollowUpNeed>,
     ) -> Self {
         Self {
             verdict,
@@ -57,18 +60,18 @@ impl PurchaseVerdict {
     pub(super) fn not_known(why: String) -> Self {
         Self {
             because: vec![why],
-            ..Self::new(Verdict::NotKnown, Confidence::Low, [Need::Person])
+            ..Self::new(Verdict::NotKnown, Confidence::Low, [FollowUpNeed::Person])
         }
     }
 
     /// Lowers the confidence to `confidence` if it is currently higher.
-    pub(super) fn at_most(&mut self, confidence: Confidence) {
+    pub(super) fn cap_confidence(&mut self, confidence: Confidence) {
         self.confidence = self.confidence.max(confidence);
     }
 
-    /// Withdraws a verdict that rules out a charge, or a second charge, when neither waiting nor
-    /// another look-up would help. Verdicts that rest only on found charges are kept.
-    pub(super) fn cannot_rule_out_a_charge(&mut self, why: String) {
+    /// Withdraws a verdict that rules out a charge, or a second charge, when neither waiting nor another provider
+    /// look-up would help. Verdicts that rest only on found charges are kept.
+    pub(super) fn mark_further_charge_possible(&mut self, why: String) {
         match self.verdict {
             Verdict::ChargedTwice => return self.because.push(why),
             Verdict::PaidNotRecorded | Verdict::LatentDouble => self.because.push(why),
@@ -79,28 +82,28 @@ impl PurchaseVerdict {
             | Verdict::NotKnown => {
                 self.verdict = Verdict::NotKnown;
                 self.note = None;
-                self.needs.insert(Need::Person);
+                self.needs.insert(FollowUpNeed::Person);
                 self.because.insert(0, why);
             }
         }
-        self.at_most(Confidence::Medium);
+        self.cap_confidence(Confidence::Medium);
     }
 }
 
 pub(super) fn judge_purchase(
-    case_facts: &CaseFacts<'_>,
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> PurchaseVerdict {
     if purchase
         .charges
         .iter()
-        .any(|charge| charge.seen.warning == Some(MAY_BE_FOREIGN))
+        .any(|charge| charge.seen.warning == Some(OTHER_DATABASE_CHARGE_WARNING))
     {
         return PurchaseVerdict::not_known(format!(
-            "The verdict is not certain, because {MAY_BE_FOREIGN}."
+            "The verdict is not certain, because {OTHER_DATABASE_CHARGE_WARNING}."
         ));
     }
-    let standing: Vec<&Placed<'_>> = purchase.standing().collect();
+    let standing: Vec<&LinkedCharge<'_>> = purchase.unrefunded_charges().collect();
     let largest = standing
         .iter()
         .copied()
@@ -108,19 +111,19 @@ pub(super) fn judge_purchase(
     let (verifications, counted): (Vec<_>, Vec<_>) = standing
         .iter()
         .copied()
-        .partition(|charge| largest.is_some_and(|largest| is_verification(charge, largest)));
+        .partition(|charge| largest.is_some_and(|largest| is_card_verification(charge, largest)));
     let mut judged = match counted.as_slice() {
         [] => judge_no_charge(case_facts, purchase),
-        [charge] => single(case_facts, purchase, charge),
+        [charge] => judge_single_charge(case_facts, purchase, charge),
         [..] => judge_several_charges(case_facts, purchase, &counted),
     };
     judged.charges = standing
         .iter()
         .map(|charge| ProviderRef::new(charge.seen.name.clone()))
         .collect();
-    recovery_steps(case_facts, purchase, &mut judged);
-    add_refund_and_dispute_needs(purchase, &mut judged);
-    let odd = contradictions::find(case_facts, purchase);
+    apply_recovery_steps(case_facts, purchase, &mut judged);
+    add_refund_and_dispute_follow_ups(purchase, &mut judged);
+    let odd = contradictions::find_contradictions(case_facts, purchase);
     if !odd.is_empty() {
         // Two unrefunded charges remain a double charge despite a contradiction, but someone has to
         // check before refunding.
@@ -131,12 +134,12 @@ pub(super) fn judge_purchase(
                 ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [])
             };
         }
-        judged.needs.remove(&Need::RefundOne);
-        judged.needs.insert(Need::Person);
+        judged.needs.remove(&FollowUpNeed::RefundOne);
+        judged.needs.insert(FollowUpNeed::Person);
         judged.confidence = Confidence::Low;
     }
     if judged.because.is_empty() {
-        judged.because = labels::rows(purchase);
+        judged.because = labels::describe_purchase_rows(purchase);
     }
     if let Some(small) = verifications.first() {
         judged.because.push(format!(
@@ -144,8 +147,8 @@ pub(super) fn judge_purchase(
              double charge, but it was not refunded.",
             small.seen.name
         ));
-        judged.at_most(Confidence::Medium);
-        judged.needs.insert(Need::Person);
+        judged.cap_confidence(Confidence::Medium);
+        judged.needs.insert(FollowUpNeed::Person);
     }
     if let (Some(event), false) = (case_facts.loose_events.first(), standing.is_empty()) {
         let kind = event.kind.as_deref().unwrap_or("an event");
@@ -153,9 +156,9 @@ pub(super) fn judge_purchase(
             "The provider reported {kind}, but it is not known for which charge. Check with \
              the provider first."
         ));
-        judged.at_most(Confidence::Medium);
-        judged.needs.remove(&Need::RefundOne);
-        judged.needs.insert(Need::Person);
+        judged.cap_confidence(Confidence::Medium);
+        judged.needs.remove(&FollowUpNeed::RefundOne);
+        judged.needs.insert(FollowUpNeed::Person);
     }
     let odd = odd
         .into_iter()
@@ -163,22 +166,26 @@ pub(super) fn judge_purchase(
     judged.because.splice(0..0, odd);
     if judged.verdict == Verdict::ChargedOnce
         && let [charge] = standing.as_slice()
-        && let Some(what) = contradictions::other_amount(charge)
+        && let Some(what) = contradictions::describe_amount_mismatch(charge)
     {
         judged.because.insert(0, what);
-        judged.needs.insert(Need::Person);
+        judged.needs.insert(FollowUpNeed::Person);
         judged.confidence = Confidence::Low;
     }
-    warnings(case_facts, purchase, &mut judged);
-    findings::add(case_facts, purchase, &mut judged);
-    order::weigh(case_facts, purchase, &mut judged);
-    proof::require(case_facts, purchase, &mut judged);
-    caveats::weigh(purchase, &mut judged);
+    add_charge_warnings(case_facts, purchase, &mut judged);
+    findings::add_charge_findings(case_facts, purchase, &mut judged);
+    order::report_order_state(case_facts, purchase, &mut judged);
+    proof::require_proof_of_no_other_charge(case_facts, purchase, &mut judged);
+    caveats::apply_provider_caveats(purchase, &mut judged);
     judged
 }
 
 /// Adds each uncertainty about the purchase's charges once.
-fn warnings(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
+fn add_charge_warnings(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+    judged: &mut PurchaseVerdict,
+) {
     let warnings: BTreeSet<&str> = purchase
         .charges
         .iter()
@@ -188,7 +195,7 @@ fn warnings(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>, judged: &mut Pu
         judged
             .because
             .push(format!("The verdict is not certain, because {warning}."));
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
     }
     let oldest = purchase
         .charges
@@ -196,56 +203,62 @@ fn warnings(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>, judged: &mut Pu
         .filter_map(|charge| charge.seen.asked_at)
         .min();
     if let (Some(asked), Some(now)) = (oldest, case_facts.case.now)
-        && age(asked, now) > FRESH
+        && age(asked, now) > MAX_FRESH_LOOKUP_AGE
     {
         // One of the charges may have been refunded since.
-        judged.needs.remove(&Need::RefundOne);
+        judged.needs.remove(&FollowUpNeed::RefundOne);
         judged.because.push(format!(
             "The last look-up was at {}. Look the payment up again to be sure.",
-            clock(asked)
+            format_time_of_day(asked)
         ));
-        judged.at_most(Confidence::Medium);
-        judged.needs.insert(Need::Lookup);
+        judged.cap_confidence(Confidence::Medium);
+        judged.needs.insert(FollowUpNeed::Lookup);
     }
 }
 
-/// Applies the recovery table's steps, which take precedence over what the rows suggest.
-fn recovery_steps(
-    case_facts: &CaseFacts<'_>,
+/// Applies the recovery steps from the decision table to the verdict. They take precedence over what the database rows
+/// suggest.
+fn apply_recovery_steps(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
-    let is_paid = purchase.standing().next().is_some();
+    let is_paid = purchase.unrefunded_charges().next().is_some();
     // If the purchase is paid, an abandoned attempt only has to be cancelled. That is reported
     // separately and does not delay the answer.
     let steps: Vec<_> = purchase
-        .steps(case_facts.case)
-        .filter(|step| !(is_paid && step.attempt == Some(AttemptState::Payable)))
+        .recovery_steps(case_facts.case)
+        .filter(|step| !(is_paid && step.attempt == Some(UnpaidAttemptState::Payable)))
         .collect();
     if steps.iter().any(|step| step.next.is_some()) {
-        for need in [Need::Lookup, Need::Time, Need::Recovery] {
+        for need in [
+            FollowUpNeed::Lookup,
+            FollowUpNeed::Time,
+            FollowUpNeed::Recovery,
+        ] {
             judged.needs.remove(&need);
         }
     }
     for step in &steps {
         let need = match step.next {
-            Some(super::Next::Lookup) => Need::Lookup,
-            Some(super::Next::Wait) => Need::Time,
-            Some(super::Next::Resume) => Need::Recovery,
-            Some(super::Next::Escalate | super::Next::RefundOne) => Need::Person,
+            Some(super::Next::Lookup) => FollowUpNeed::Lookup,
+            Some(super::Next::Wait) => FollowUpNeed::Time,
+            Some(super::Next::Resume) => FollowUpNeed::Recovery,
+            Some(super::Next::Escalate | super::Next::RefundOne) => FollowUpNeed::Person,
             Some(super::Next::TellCustomer) | None => continue,
         };
         judged.needs.insert(need);
         // A worker is running or a look-up is needed, so the state may change at any moment.
-        if matches!(need, Need::Lookup | Need::Time) {
-            judged.at_most(Confidence::Medium);
+        if matches!(need, FollowUpNeed::Lookup | FollowUpNeed::Time) {
+            judged.cap_confidence(Confidence::Medium);
         }
         if let Some(why) = &step.why {
-            let is_ahead =
-                |at: &_| need == Need::Time && case_facts.case.now.is_some_and(|now| *at > now);
+            let is_ahead = |at: &_| {
+                need == FollowUpNeed::Time && case_facts.case.now.is_some_and(|now| *at > now)
+            };
             judged.because.push(match step.look_again.filter(is_ahead) {
-                Some(at) if !why.contains(&clock(at)) => {
-                    format!("{why} Check again at {}.", clock(at))
+                Some(at) if !why.contains(&format_time_of_day(at)) => {
+                    format!("{why} Check again at {}.", format_time_of_day(at))
                 }
                 Some(_) | None => why.clone(),
             });
@@ -258,17 +271,19 @@ fn recovery_steps(
         .max_by_key(|step| step.look_again);
     if let (Some(step), true) = (open, judged.verdict == Verdict::NotCharged) {
         judged.verdict = Verdict::NotKnown;
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
         let waits = step
             .look_again
             .zip(case_facts.case.now)
             .is_some_and(|(again, now)| again > now);
-        judged
-            .needs
-            .insert(if waits { Need::Time } else { Need::Lookup });
+        judged.needs.insert(if waits {
+            FollowUpNeed::Time
+        } else {
+            FollowUpNeed::Lookup
+        });
         let until = step
             .look_again
-            .map(|again| format!(" before {}", clock(again)))
+            .map(|again| format!(" before {}", format_time_of_day(again)))
             .unwrap_or_default();
         judged.because.push(format!(
             "The provider found no charge, but that is not proof{until}, because one may \
@@ -278,11 +293,13 @@ fn recovery_steps(
 }
 
 /// Adds the next steps for refunds in progress, disputes and chargebacks, whatever the verdict.
-fn add_refund_and_dispute_needs(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
+fn add_refund_and_dispute_follow_ups(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     for charge in &purchase.charges {
         match charge.seen.state {
-            ChargeState::Refunding => judged.needs.insert(Need::RefundOnItsWay),
-            ChargeState::Disputed | ChargeState::ChargedBack => judged.needs.insert(Need::Disputed),
+            ChargeState::Refunding => judged.needs.insert(FollowUpNeed::RefundOnItsWay),
+            ChargeState::Disputed | ChargeState::ChargedBack => {
+                judged.needs.insert(FollowUpNeed::Disputed)
+            }
             ChargeState::Taken
             | ChargeState::Refunded
             | ChargeState::Held
@@ -292,32 +309,43 @@ fn add_refund_and_dispute_needs(purchase: &Purchase<'_>, judged: &mut PurchaseVe
     }
 }
 
-fn judge_no_charge(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> PurchaseVerdict {
+fn judge_no_charge(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+) -> PurchaseVerdict {
     let has = |state| {
         purchase
             .charges
             .iter()
             .any(|charge| charge.seen.state == state)
     };
-    let open = purchase.open().next().is_some() || purchase.processing().next().is_some();
+    let open =
+        purchase.open_payments().next().is_some() || purchase.unfinished_records().next().is_some();
     let is_paid_by_a_hold = purchase.charges.iter().any(|charge| {
         charge.seen.state == ChargeState::Held
-            && findings::paid_without_money(case_facts, charge).is_some()
+            && findings::paid_row_without_capture(case_facts, charge).is_some()
     });
     let may_be_captured =
-        is_paid_by_a_hold || (has(ChargeState::Held) && purchase.open().next().is_some());
-    if may_be_captured || (has(ChargeState::Open) && (open || !is_over(case_facts, purchase))) {
-        return PurchaseVerdict::new(Verdict::InDoubt, certain(case_facts), [Need::Time]);
+        is_paid_by_a_hold || (has(ChargeState::Held) && purchase.open_payments().next().is_some());
+    if may_be_captured
+        || (has(ChargeState::Open) && (open || !has_purchase_ended(case_facts, purchase)))
+    {
+        return PurchaseVerdict::new(
+            Verdict::InDoubt,
+            confidence_from_sources(case_facts),
+            [FollowUpNeed::Time],
+        );
     }
-    if open && purchase.at_work(case_facts.case.now) {
-        return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [Need::Time]);
+    if open && purchase.has_active_lease(case_facts.case.now) {
+        return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [FollowUpNeed::Time]);
     }
     let refunded = purchase
         .charges
         .iter()
         .find(|charge| charge.seen.state == ChargeState::Refunded);
     if let Some(charge) = refunded.filter(|_| case_facts.case.charges.is_some()) {
-        let mut judged = PurchaseVerdict::new(Verdict::NotCharged, certain(case_facts), []);
+        let mut judged =
+            PurchaseVerdict::new(Verdict::NotCharged, confidence_from_sources(case_facts), []);
         // Our database knows about a refund only through the lines of a loaded report.
         let paid = purchase
             .payments
@@ -330,66 +358,71 @@ fn judge_no_charge(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Purch
             .flatten()
             .any(|line| line.kind.as_deref() == Some("refund"));
         if open || (paid && !known) {
-            judged.because = labels::rows(purchase);
+            judged.because = labels::describe_purchase_rows(purchase);
             judged.because.push(format!(
                 "Charge {} was refunded, but our database does not show that. Someone has to \
                  decide what happens to the order.",
                 charge.seen.name
             ));
-            judged.needs.insert(Need::Person);
-            judged.at_most(Confidence::Medium);
+            judged.needs.insert(FollowUpNeed::Person);
+            judged.cap_confidence(Confidence::Medium);
         }
         return judged;
     }
     if open {
         // Every charge was declined, and only our database is out of date.
-        let refused = |charge: &Placed<'_>| charge.seen.state == ChargeState::Refused;
+        let refused = |charge: &LinkedCharge<'_>| charge.seen.state == ChargeState::Refused;
         let answered = !purchase.charges.is_empty() && purchase.charges.iter().all(refused);
         let need = if answered {
-            Need::Recovery
+            FollowUpNeed::Recovery
         } else {
-            Need::Lookup
+            FollowUpNeed::Lookup
         };
         return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [need]);
     }
     if let Some((payment, charge)) = purchase.claims.first() {
-        return shared(case_facts, purchase, payment, charge);
+        return judge_shared_charge(case_facts, purchase, payment, charge);
     }
-    if purchase.charges.is_empty() && purchase.may_be_lost() {
+    if purchase.charges.is_empty() && purchase.may_have_unrecorded_charge() {
         let why = "The service received a request for this purchase, but our database has no \
              payment and no record for it.";
         return PurchaseVerdict::not_known(why.to_owned());
     }
     if case_facts.case.charges.is_none() {
-        return PurchaseVerdict::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
+        return PurchaseVerdict::new(
+            Verdict::NotKnown,
+            Confidence::Medium,
+            [FollowUpNeed::Lookup],
+        );
     }
-    PurchaseVerdict::new(Verdict::NotCharged, certain(case_facts), [])
+    PurchaseVerdict::new(Verdict::NotCharged, confidence_from_sources(case_facts), [])
 }
 
 /// Whether the purchase has ended although the provider would still accept a payment: it was declined and our row
 /// says failed, its debit bounced, or it was paid otherwise and refunded.
-fn is_over(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+fn has_purchase_ended(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let mut open = purchase
         .charges
         .iter()
         .filter(|charge| charge.seen.state == ChargeState::Open);
     let attempts = || purchase.attempts.values().copied();
-    let has_bounced = |charge: &Placed<'_>| {
-        charge.seen.is_declined() && findings::paid_without_money(case_facts, charge).is_some()
+    let has_bounced = |charge: &LinkedCharge<'_>| {
+        charge.seen.is_declined()
+            && findings::paid_row_without_capture(case_facts, charge).is_some()
     };
-    let has_ended = attempts().any(|attempt| attempt == AttemptState::Over)
+    let has_ended = attempts().any(|attempt| attempt == UnpaidAttemptState::Over)
         || purchase.charges.iter().any(has_bounced)
         || purchase.payments.iter().any(|row| row.is_refunded());
     case_facts.case.calibration.is_some()
         && has_ended
         && open.all(|charge| charge.seen.awaits_customer())
-        && attempts().all(|attempt| attempt != AttemptState::Payable)
+        && attempts().all(|attempt| attempt != UnpaidAttemptState::Payable)
 }
 
 /// Handles a payment that stores another order's charge. If the customer is the same, that charge
 /// paid both orders. Otherwise the verdict is not known.
-fn shared(
-    case_facts: &CaseFacts<'_>,
+fn judge_shared_charge(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     payment: &PaymentRow,
     charge: &str,
@@ -397,9 +430,9 @@ fn shared(
     let owner = case_facts
         .purchases
         .iter()
-        .find(|other| other.charge(charge).is_some());
+        .find(|other| other.charge_by_provider_id(charge).is_some());
     let theirs = owner
-        .and_then(|other| other.charge(charge))
+        .and_then(|other| other.charge_by_provider_id(charge))
         .and_then(|charge| charge.payment);
     let customer = payment
         .customer
@@ -408,29 +441,37 @@ fn shared(
     let other = owner.map_or("another order", |other| other.name.as_str());
     let why = format!(
         "Payment {} of {} stores charge {charge}, which belongs to {other}.",
-        payment.name(),
+        payment.id_for_display(),
         purchase.name
     );
     match customer {
         Some(_) => PurchaseVerdict {
             because: vec![why],
-            ..PurchaseVerdict::new(Verdict::ChargedOnce, Confidence::Medium, [Need::Person])
+            ..PurchaseVerdict::new(
+                Verdict::ChargedOnce,
+                Confidence::Medium,
+                [FollowUpNeed::Person],
+            )
         },
         None => PurchaseVerdict::not_known(why),
     }
 }
 
-fn single(
-    case_facts: &CaseFacts<'_>,
+fn judge_single_charge(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    charge: &Placed<'_>,
+    charge: &LinkedCharge<'_>,
 ) -> PurchaseVerdict {
-    if let Some(judged) = judge_latent_double(case_facts, purchase, charge) {
+    if let Some(judged) = judge_possible_double_charge(case_facts, purchase, charge) {
         return judged;
     }
     // Our database alone cannot rule out a second charge.
-    if case_facts.case.charges.is_none() && charge.seen.source == Source::Database {
-        return PurchaseVerdict::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
+    if case_facts.case.charges.is_none() && charge.seen.source == ChargeStateSource::Database {
+        return PurchaseVerdict::new(
+            Verdict::NotKnown,
+            Confidence::Medium,
+            [FollowUpNeed::Lookup],
+        );
     }
     let status = charge.payment.map(|row| row.status.as_ref());
     let recorded = match (&case_facts.case.payments, status) {
@@ -442,9 +483,9 @@ fn single(
             .any(|row| row.status == Some(PaymentStatus::Succeeded) && row.provider_ref.is_none()),
     };
     if !recorded {
-        let mut judged = not_recorded(case_facts, charge, status.flatten());
-        if note::timed_out(case_facts, purchase) {
-            judged.at_most(Confidence::Medium);
+        let mut judged = judge_unrecorded_charge(case_facts, charge, status.flatten());
+        if note::has_timed_out_attempt(case_facts, purchase) {
+            judged.cap_confidence(Confidence::Medium);
         }
         return judged;
     }
@@ -453,9 +494,9 @@ fn single(
         confidence_in_charge(case_facts, charge),
         [],
     );
-    judged.note = note::find(case_facts, purchase);
-    if note::timed_out(case_facts, purchase) {
-        judged.at_most(Confidence::Medium);
+    judged.note = note::find_bank_statement_note(case_facts, purchase);
+    if note::has_timed_out_attempt(case_facts, purchase) {
+        judged.cap_confidence(Confidence::Medium);
         // A late charge would still appear.
         let row = purchase
             .payments
@@ -464,11 +505,11 @@ fn single(
             .max();
         if row
             .zip(case_facts.case.now)
-            .is_some_and(|(at, now)| age(at, now) <= FRESH)
+            .is_some_and(|(at, now)| age(at, now) <= MAX_FRESH_LOOKUP_AGE)
         {
-            judged.needs.insert(Need::Lookup);
+            judged.needs.insert(FollowUpNeed::Lookup);
         }
-        judged.because = labels::rows(purchase);
+        judged.because = labels::describe_purchase_rows(purchase);
         judged.because.push(
             "Another attempt was marked failed after a timeout. The provider lists no charge \
              for it."
@@ -479,24 +520,24 @@ fn single(
 }
 
 /// Returns a verdict if one charge succeeded and another attempt has no known outcome.
-fn judge_latent_double(
-    case_facts: &CaseFacts<'_>,
+fn judge_possible_double_charge(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    charge: &Placed<'_>,
+    charge: &LinkedCharge<'_>,
 ) -> Option<PurchaseVerdict> {
     // At the provider, a checkout that the customer abandoned stays open indefinitely.
-    let is_abandoned = |other: &Placed<'_>| {
+    let is_abandoned = |other: &LinkedCharge<'_>| {
         let times = other.seen.at.zip(case_facts.case.now);
         case_facts.case.calibration.is_some()
             && other.seen.awaits_customer()
             && (other.seen.is_declined()
-                || times.is_some_and(|(at, now)| age(at, now) > IN_CHECKOUT))
+                || times.is_some_and(|(at, now)| age(at, now) > ABANDONED_CHECKOUT_AGE))
     };
     let own = |row: &&&PaymentRow| charge.payment.is_some_and(|of| std::ptr::eq(of, **row));
     // A payment whose charge was declined or refunded cannot become a second charge.
     let ended = |row: &PaymentRow| {
-        purchase.attempt(row.record_id()).is_some()
-            || purchase.charge_of(row).is_some_and(|placed| {
+        purchase.unpaid_attempt_state(row.record_id()).is_some()
+            || purchase.charge_for_payment(row).is_some_and(|placed| {
                 is_abandoned(placed)
                     || matches!(
                         placed.seen.state,
@@ -504,13 +545,13 @@ fn judge_latent_double(
                     )
             })
     };
-    let open: Vec<_> = purchase.open().collect();
+    let open: Vec<_> = purchase.open_payments().collect();
     let others = open.iter().any(|row| !own(&row) && !ended(row));
     let pending = purchase
         .charges
         .iter()
         .any(|other| other.seen.state == ChargeState::Open && !is_abandoned(other));
-    let stuck = purchase.processing().any(|record| {
+    let stuck = purchase.unfinished_records().any(|record| {
         let of_this = charge
             .key
             .as_ref()
@@ -522,33 +563,39 @@ fn judge_latent_double(
                 .any(|row| row.key == record.key)
     });
     (others || pending || stuck).then(|| {
-        let need = if pending { Need::Time } else { Need::Lookup };
+        let need = if pending {
+            FollowUpNeed::Time
+        } else {
+            FollowUpNeed::Lookup
+        };
         let mut judged = PurchaseVerdict::new(Verdict::LatentDouble, Confidence::Medium, [need]);
         judged.story = Some(format!(
             "{} was paid once, and another attempt has no known outcome. If that attempt \
              succeeded, this is a double charge.",
-            upper(&purchase.name)
+            capitalise_first_letter(&purchase.name)
         ));
         judged
     })
 }
 
 /// Returns the verdict for a charge that our database does not record.
-fn not_recorded(
-    case_facts: &CaseFacts<'_>,
-    charge: &Placed<'_>,
+fn judge_unrecorded_charge(
+    case_facts: &EvidenceByPurchase<'_>,
+    charge: &LinkedCharge<'_>,
     status: Option<&PaymentStatus>,
 ) -> PurchaseVerdict {
     let need = match status {
-        _ if charge.seen.source != Source::Provider && case_facts.case.charges.is_some() => {
-            Need::Lookup
+        _ if charge.seen.source != ChargeStateSource::Provider
+            && case_facts.case.charges.is_some() =>
+        {
+            FollowUpNeed::Lookup
         }
         Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown) => {
-            Need::Recovery
+            FollowUpNeed::Recovery
         }
         // An unrecognised status may mean `succeeded`, so someone has to check it.
         Some(PaymentStatus::Succeeded | PaymentStatus::Failed | PaymentStatus::Unrecognised(_))
-        | None => Need::Person,
+        | None => FollowUpNeed::Person,
     };
     let mut judged = PurchaseVerdict::new(
         Verdict::PaidNotRecorded,
@@ -556,39 +603,42 @@ fn not_recorded(
         [need],
     );
     let message = status.map_or_else(|| "nothing about it".to_owned(), ToString::to_string);
-    let (name, at) = (&charge.seen.name, cause::at(charge.seen.at));
+    let (name, at) = (
+        &charge.seen.name,
+        cause::format_optional_time(charge.seen.at),
+    );
     judged.story = Some(format!(
         "The provider charged the customer once ({name}, at {at}), but our database says \
          {message}."
     ));
-    if let Some(what) = contradictions::other_amount(charge) {
+    if let Some(what) = contradictions::describe_amount_mismatch(charge) {
         judged.because.push(what);
-        judged.needs = BTreeSet::from([Need::Person]);
-        judged.at_most(Confidence::Medium);
+        judged.needs = BTreeSet::from([FollowUpNeed::Person]);
+        judged.cap_confidence(Confidence::Medium);
     }
     judged
 }
 
 fn judge_several_charges(
-    case_facts: &CaseFacts<'_>,
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    standing: &[&Placed<'_>],
+    standing: &[&LinkedCharge<'_>],
 ) -> PurchaseVerdict {
-    let mut because = labels::rows(purchase);
-    match relation(case_facts, purchase, standing) {
-        Relation::Parts(price) => {
+    let mut because = labels::describe_purchase_rows(purchase);
+    match classify_charge_relation(case_facts, purchase, standing) {
+        ChargeRelation::Parts(price) => {
             because.push(format!(
                 "Together the charges do not exceed the price of {price}, so it was paid in \
                  parts."
             ));
-            let note = note::find(case_facts, purchase);
+            let note = note::find_bank_statement_note(case_facts, purchase);
             PurchaseVerdict {
                 note,
                 because,
                 ..PurchaseVerdict::new(Verdict::ChargedOnce, Confidence::Medium, [])
             }
         }
-        Relation::NotKnown(decides) => {
+        ChargeRelation::NotKnown(decides) => {
             because.insert(
                 0,
                 format!(
@@ -598,74 +648,77 @@ fn judge_several_charges(
             );
             PurchaseVerdict {
                 because,
-                ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [Need::Person])
+                ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [FollowUpNeed::Person])
             }
         }
-        Relation::Separate(why) => {
+        ChargeRelation::Separate(why) => {
             because.insert(0, format!("{why}, so each charge is a separate purchase."));
             PurchaseVerdict {
                 because,
                 ..PurchaseVerdict::new(Verdict::TwoOrders, Confidence::Medium, [])
             }
         }
-        Relation::Same(proof) => twice(case_facts, purchase, standing, proof),
+        ChargeRelation::Same(proof) => judge_double_charge(case_facts, purchase, standing, proof),
     }
 }
 
-fn twice(
-    case_facts: &CaseFacts<'_>,
+fn judge_double_charge(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    standing: &[&Placed<'_>],
-    proof: Proof,
+    standing: &[&LinkedCharge<'_>],
+    proof: SamePurchaseCertainty,
 ) -> PurchaseVerdict {
     let mut judged = PurchaseVerdict::new(
         Verdict::ChargedTwice,
-        certain(case_facts),
-        [Need::RefundOne],
+        confidence_from_sources(case_facts),
+        [FollowUpNeed::RefundOne],
     );
-    if proof == Proof::Likely {
-        judged.because = labels::rows(purchase);
+    if proof == SamePurchaseCertainty::Likely {
+        judged.because = labels::describe_purchase_rows(purchase);
         judged.because.push(
             "Equal amounts on one order do not prove a double charge. Check the order's \
              total."
                 .to_owned(),
         );
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
     }
     // The provider has to confirm the charges before anything is refunded.
     if standing
         .iter()
-        .any(|charge| charge.seen.source != Source::Provider)
+        .any(|charge| charge.seen.source != ChargeStateSource::Provider)
     {
-        judged.at_most(Confidence::Medium);
-        judged.needs = BTreeSet::from([Need::Lookup]);
+        judged.cap_confidence(Confidence::Medium);
+        judged.needs = BTreeSet::from([FollowUpNeed::Lookup]);
     }
-    let (cause, story) = cause::find(&Twice {
+    let (cause, story) = cause::find_double_charge_cause(&DoubleChargedPurchase {
         case_facts,
         purchase,
         standing: standing.to_vec(),
     });
     // Charges that a calibrated look-up tied to the order by id are a double charge, whatever caused it.
     if cause == Cause::Unknown && case_facts.case.calibration.is_none() {
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
     }
     judged.cause = Some(cause);
     judged.story = story;
     judged
 }
 
-/// Returns the confidence that the sources allow, or medium if the provider does not list the
+/// Returns the verdict's confidence according to which sources were read, or medium if the provider does not list the
 /// charge.
-fn confidence_in_charge(case_facts: &CaseFacts<'_>, charge: &Placed<'_>) -> Confidence {
-    if charge.seen.source == Source::Provider {
-        certain(case_facts)
+fn confidence_in_charge(
+    case_facts: &EvidenceByPurchase<'_>,
+    charge: &LinkedCharge<'_>,
+) -> Confidence {
+    if charge.seen.source == ChargeStateSource::Provider {
+        confidence_from_sources(case_facts)
     } else {
         Confidence::Medium
     }
 }
 
 /// Returns high confidence if both our database and the provider were read.
-fn certain(case_facts: &CaseFacts<'_>) -> Confidence {
+fn confidence_from_sources(case_facts: &EvidenceByPurchase<'_>) -> Confidence {
     if case_facts.case.charges.is_some() && case_facts.case.payments.is_some() {
         Confidence::High
     } else {
@@ -673,7 +726,7 @@ fn certain(case_facts: &CaseFacts<'_>) -> Confidence {
     }
 }
 
-fn upper(text: &str) -> String {
+fn capitalise_first_letter(text: &str) -> String {
     let mut letters = text.chars();
     letters
         .next()

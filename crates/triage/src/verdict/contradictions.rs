@@ -2,20 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::{CaseFacts, Placed, Purchase};
+use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::charge_state::ChargeState;
 use super::findings;
 use payments::money::Money as Amount;
 use payments::payment::PaymentStatus;
 
 /// Returns the contradictions that affect a purchase.
-pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<String> {
+pub(super) fn find_contradictions(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+) -> Vec<String> {
     let paid = purchase
         .payments
         .iter()
         .filter(|row| row.status == Some(PaymentStatus::Succeeded));
-    let mut all = contradictions_of(case_facts, purchase);
-    if purchase.standing().next().is_some() {
+    let mut all = contradictions_between_rows(case_facts, purchase);
+    if purchase.unrefunded_charges().next().is_some() {
         for (row, of) in purchase
             .claims
             .iter()
@@ -24,16 +27,16 @@ pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<S
             all.push(format!(
                 "payment {} is marked as paid with charge {of}, which belongs to another \
                  purchase",
-                row.name()
+                row.id_for_display()
             ));
         }
     }
     for row in paid {
-        let id = row.name();
+        let id = row.id_for_display();
         let Some(of) = &row.provider_ref else {
             continue;
         };
-        match purchase.charge(case_facts.names.main(of.as_str())) {
+        match purchase.charge_by_provider_id(case_facts.names.main(of.as_str())) {
             None if case_facts.case.charges.is_some()
                 && purchase
                     .claims
@@ -46,7 +49,7 @@ pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<S
                 ));
             }
             Some(charge) if charge.is_authorisation => {}
-            Some(charge) if findings::paid_without_money(case_facts, charge).is_some() => {}
+            Some(charge) if findings::paid_row_without_capture(case_facts, charge).is_some() => {}
             Some(charge) => match charge.seen.state {
                 ChargeState::Taken
                 | ChargeState::Refunding
@@ -71,7 +74,10 @@ pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<S
 }
 
 /// Returns the contradictions between rows that affect this purchase's charges or payments.
-fn contradictions_of(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<String> {
+fn contradictions_between_rows(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+) -> Vec<String> {
     if case_facts.contradictions.is_empty() {
         return Vec::new();
     }
@@ -80,7 +86,8 @@ fn contradictions_of(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec
         .iter()
         .filter_map(|row| row.id.as_ref().map(payments::ids::PaymentId::as_str))
         .collect();
-    let touches = |about: &str| purchase.charge(about).is_some() || ids.contains(about);
+    let touches =
+        |about: &str| purchase.charge_by_provider_id(about).is_some() || ids.contains(about);
     let all = case_facts
         .contradictions
         .iter()
@@ -89,11 +96,11 @@ fn contradictions_of(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec
 }
 
 /// Describes a charge whose amount or currency differs from its payment's.
-pub(super) fn other_amount(charge: &Placed<'_>) -> Option<String> {
+pub(super) fn describe_amount_mismatch(charge: &LinkedCharge<'_>) -> Option<String> {
     let (row, paid) = (charge.seen.charge?, charge.payment?);
-    let ours = crate::case::money(paid.amount, paid.currency.as_ref())?;
+    let ours = crate::case::money_if_known(paid.amount, paid.currency.as_ref())?;
     let kept = charge.seen.kept;
-    let left = crate::case::money(kept, row.currency.as_ref());
+    let left = crate::case::money_if_known(kept, row.currency.as_ref());
     if let Some(left) =
         left.filter(|left| left.currency == ours.currency && left.minor > ours.minor)
         && row.amount == Some(ours.minor)
@@ -105,7 +112,7 @@ pub(super) fn other_amount(charge: &Placed<'_>) -> Option<String> {
     }
     let theirs = [row.amount, row.captured, kept]
         .into_iter()
-        .filter_map(|amount| crate::case::money(amount, row.currency.as_ref()));
+        .filter_map(|amount| crate::case::money_if_known(amount, row.currency.as_ref()));
     let theirs: Vec<Amount> = theirs.collect();
     (!theirs.is_empty() && !theirs.contains(&ours)).then(|| {
         let message = theirs.first().map(ToString::to_string).unwrap_or_default();

@@ -1,26 +1,27 @@
 //! Sentences that describe the rows of a purchase.
 
-use super::case_facts::{Placed, Purchase};
-use super::cause::at;
-use super::charge_state::{ChargeState, Source};
-use crate::case::{PaymentRow, money};
+use super::case_facts::{LinkedCharge, Purchase};
+use super::cause::format_optional_time;
+use super::charge_state::{ChargeState, ChargeStateSource};
+use crate::case::{PaymentRow, money_if_known};
 use payments::money::Money as Amount;
 
-/// The maximum number of rows that are described. The rest are counted.
-const NAMED: usize = 12;
+/// The maximum number of charges and payments of a purchase that are described one by one. The rest are only counted.
+const MAX_DESCRIBED_ROWS: usize = 12;
 
 /// Describes a charge, its state, and the payment or key that it belongs to.
-pub(super) fn charge(one: &Placed<'_>) -> String {
+pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
     let seen = &one.seen;
     // A charge that has captured nothing is described by the amount that it asks for.
     let captured = seen.kept.map(|kept| kept.saturating_add(seen.returned));
     let amount = match (captured.filter(|captured| *captured != 0), seen.currency) {
         (Some(captured), Some(currency)) => Amount::new(captured, currency).to_string(),
-        (None, _) | (_, None) => money(seen.charge.and_then(|row| row.amount), seen.currency)
-            .map_or_else(
+        (None, _) | (_, None) => {
+            money_if_known(seen.charge.and_then(|row| row.amount), seen.currency).map_or_else(
                 || "an unknown amount".to_owned(),
                 |amount| amount.to_string(),
-            ),
+            )
+        }
     };
     let became = match seen.state {
         ChargeState::Taken if seen.returned > 0 => "was captured and partly refunded",
@@ -44,9 +45,9 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
         ChargeState::Refused => "failed, and no money moved",
     };
     let says = match seen.source {
-        Source::Provider => "the provider",
-        Source::Reported => "the provider's report or event",
-        Source::Database => "our database only",
+        ChargeStateSource::Provider => "the provider",
+        ChargeStateSource::Reported => "the provider's report or event",
+        ChargeStateSource::Database => "our database only",
     };
     let belongs = one
         .payment
@@ -57,12 +58,12 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
     format!(
         "Charge {} of {amount} at {} {became} ({belongs}source: {says}).",
         seen.name,
-        at(seen.at)
+        format_optional_time(seen.at)
     )
 }
 
-/// A payment and its status.
-pub(super) fn payment(row: &PaymentRow) -> String {
+/// Describes a payment and its status in one sentence.
+pub(super) fn describe_payment(row: &PaymentRow) -> String {
     let status = row
         .status
         .as_ref()
@@ -74,29 +75,29 @@ pub(super) fn payment(row: &PaymentRow) -> String {
         .unwrap_or_default();
     format!(
         "Payment {} has been {status} since {}{of}.",
-        row.name(),
-        at(row.updated_at.or(row.created_at))
+        row.id_for_display(),
+        format_optional_time(row.updated_at.or(row.created_at))
     )
 }
 
-/// The rows of a purchase: its charges, then the payments that no charge names.
-pub(super) fn rows(purchase: &Purchase<'_>) -> Vec<String> {
+/// Describes the rows of a purchase: its charges, then the payments that no charge names.
+pub(super) fn describe_purchase_rows(purchase: &Purchase<'_>) -> Vec<String> {
     let unnamed = purchase
         .payments
         .iter()
-        .filter(|row| purchase.charge_of(row).is_none());
+        .filter(|row| purchase.charge_for_payment(row).is_none());
     let all: Vec<String> = purchase
         .charges
         .iter()
-        .map(charge)
-        .chain(unnamed.map(|row| payment(row)))
+        .map(describe_charge)
+        .chain(unnamed.map(|row| describe_payment(row)))
         .collect();
-    limited(all)
+    truncate_descriptions(all)
 }
 
-fn limited(mut all: Vec<String>) -> Vec<String> {
-    let more = all.len().saturating_sub(NAMED);
-    all.truncate(NAMED);
+fn truncate_descriptions(mut all: Vec<String>) -> Vec<String> {
+    let more = all.len().saturating_sub(MAX_DESCRIBED_ROWS);
+    all.truncate(MAX_DESCRIBED_ROWS);
     if more > 0 {
         all.push(format!("And {more} more rows."));
     }

@@ -3,34 +3,34 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::case_facts::CaseFacts;
-use super::cause::at;
-use crate::case::Request;
+use super::case_facts::EvidenceByPurchase;
+use super::cause::format_optional_time;
+use crate::case::LoggedApiRequest;
 use payments::ids::{Key, PaymentId, Scope};
 
-/// The scopes that used each key or own each payment.
-struct Users<'a> {
+/// Records which scopes (tenants) used each idempotency key, and which scope owns each payment.
+struct KeyAndPaymentScopes<'a> {
     payments: HashMap<&'a PaymentId, &'a Scope>,
-    /// The scopes in which a key has a record, a payment, or a response that was not a replay.
+    /// The scopes in which an idempotency key has a record, a payment, or a response that was not a replay.
     stored: HashMap<&'a Key, BTreeSet<&'a Scope>>,
 }
 
-/// The first leak across scopes, in one sentence.
-pub(super) fn find(case_facts: &CaseFacts<'_>) -> Option<String> {
-    let mut requests: Vec<&Request> = case_facts.case.requests.iter().flatten().collect();
+/// Describes, in one sentence, the first request that got the response of another scope (tenant).
+pub(super) fn find_cross_scope_leak(case_facts: &EvidenceByPurchase<'_>) -> Option<String> {
+    let mut requests: Vec<&LoggedApiRequest> = case_facts.case.requests.iter().flatten().collect();
     requests.sort_by_key(|request| (request.at, &request.scope, &request.key));
-    let users = Users::find(case_facts);
+    let users = KeyAndPaymentScopes::from_case_facts(case_facts);
     let sources = case_facts.case.records.is_some() || case_facts.case.payments.is_some();
     requests.into_iter().find_map(|request| {
         let scope = request.scope.as_ref()?;
         let from = users
-            .logged(request)
-            .or_else(|| users.unlogged(request).filter(|_| sources))?;
+            .logged_response_scope(request)
+            .or_else(|| users.inferred_response_scope(request).filter(|_| sources))?;
         (from != scope).then(|| {
             format!(
                 "The request from {scope} at {}{} got a response that belongs to {from}, \
                  because keys were looked up without their scope.",
-                at(request.at),
+                format_optional_time(request.at),
                 request
                     .key
                     .as_ref()
@@ -41,8 +41,8 @@ pub(super) fn find(case_facts: &CaseFacts<'_>) -> Option<String> {
     })
 }
 
-impl<'a> Users<'a> {
-    fn find(case_facts: &CaseFacts<'a>) -> Self {
+impl<'a> KeyAndPaymentScopes<'a> {
+    fn from_case_facts(case_facts: &EvidenceByPurchase<'a>) -> Self {
         let case = case_facts.case;
         let mut users = Self {
             payments: HashMap::new(),
@@ -64,7 +64,7 @@ impl<'a> Users<'a> {
             .flatten()
             .map(|row| (row.key.as_ref(), row.scope.as_ref()));
         // The record may have expired since, but an original response shows that it existed.
-        let made = |row: &&Request| {
+        let made = |row: &&LoggedApiRequest| {
             row.replayed != Some(true) && row.status.is_some_and(|code| (200..300).contains(&code))
         };
         let requests = case
@@ -82,7 +82,7 @@ impl<'a> Users<'a> {
     }
 
     /// Returns the scope that the response belonged to, if the service logs it.
-    fn logged(&self, request: &'a Request) -> Option<&'a Scope> {
+    fn logged_response_scope(&self, request: &'a LoggedApiRequest) -> Option<&'a Scope> {
         let of_payment = || {
             request
                 .answered_payment
@@ -94,7 +94,7 @@ impl<'a> Users<'a> {
 
     /// Infers the owner of a replayed response when nothing is stored under the request's own
     /// scope.
-    fn unlogged(&self, request: &'a Request) -> Option<&'a Scope> {
+    fn inferred_response_scope(&self, request: &'a LoggedApiRequest) -> Option<&'a Scope> {
         let stored = self.stored.get(request.key.as_ref()?)?;
         let mine = request
             .scope

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use super::super::case::Charge;
-use super::charge_state::{ChargeState, Contradiction, MergedCharge, Source};
+use super::charge_state::{ChargeState, ChargeStateSource, Contradiction, MergedCharge};
 use payments::evidence::Class;
 
-/// Returns the state of a charge from its class and its captured and refunded amounts.
-fn state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
+/// Returns the state of a charge from the class of its provider status and its captured and refunded amounts.
+fn derive_charge_state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
     let rest = taken.is_some_and(|taken| taken > returned);
     match class {
         Class::Succeeded if taken == Some(0) => ChargeState::Held,
@@ -30,24 +30,25 @@ fn state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
     }
 }
 
-/// Merges the rows about one charge, and records their contradictions.
-pub(super) fn merge<'a>(
+/// Merges the provider's rows about one charge, and records where they contradict each other.
+pub(super) fn merge_charge_rows<'a>(
     name: &str,
     rows: &[&'a Charge],
     contradictions: &mut Vec<Contradiction>,
 ) -> Option<MergedCharge<'a>> {
-    let main = *rows.iter().max_by_key(|row| says(row))?;
-    let mut odd = |what: String| contradictions.push(Contradiction::about(name, what));
+    let main = *rows.iter().max_by_key(|row| row_completeness_rank(row))?;
+    let mut odd =
+        |what: String| contradictions.push(Contradiction::about_charge_or_payment(name, what));
     let classes: Vec<Class> = rows.iter().filter_map(|row| row.class).collect();
     let class = classes
         .iter()
         .copied()
-        .max_by_key(|class| finality(*class))
+        .max_by_key(|class| charge_lifecycle_rank(*class))
         .unwrap_or(Class::Unrecognised);
     let unclear = (classes.contains(&Class::Failed)
-        && classes.iter().any(|class| class.moved_money()))
-        || differ(rows.iter().filter_map(|row| row.amount))
-        || differ(
+        && classes.iter().any(|class| class.has_ever_moved_money()))
+        || has_differing_values(rows.iter().filter_map(|row| row.amount))
+        || has_differing_values(
             rows.iter()
                 .filter_map(|row| row.currency.as_deref().map(str::to_ascii_uppercase)),
         );
@@ -75,7 +76,7 @@ pub(super) fn merge<'a>(
             }
         }
     }
-    let taken = if class.moved_money() {
+    let taken = if class.has_ever_moved_money() {
         captured.or(amount)
     } else {
         captured
@@ -100,7 +101,7 @@ pub(super) fn merge<'a>(
     let state = if unclear {
         ChargeState::Open
     } else {
-        state(class, taken, returned)
+        derive_charge_state(class, taken, returned)
     };
     Some(MergedCharge {
         charge: Some(main),
@@ -115,22 +116,22 @@ pub(super) fn merge<'a>(
         warning: rows.iter().find_map(|row| row.warning.as_deref()),
         ..MergedCharge::new(
             name,
-            Source::Provider,
+            ChargeStateSource::Provider,
             rows.iter().filter_map(|row| row.created_at).min(),
         )
     })
 }
 
-/// Ranks rows by how many of our ids they carry. The other fields only make the choice
+/// Ranks the provider's rows about a charge by how many of our ids they carry. The other fields only make the choice
 /// deterministic.
-fn says(row: &Charge) -> impl Ord + use<> {
+fn row_completeness_rank(row: &Charge) -> impl Ord + use<> {
     (
         (
             row.provider_key.is_some(),
             row.reference.is_some(),
             row.order.is_some(),
         ),
-        row.class.map(finality),
+        row.class.map(charge_lifecycle_rank),
         (row.captured, row.refunded, row.amount),
         (
             row.provider_key.clone(),
@@ -143,7 +144,7 @@ fn says(row: &Charge) -> impl Ord + use<> {
 }
 
 /// Ranks the states of a charge in the order in which they can occur.
-fn finality(class: Class) -> u8 {
+fn charge_lifecycle_rank(class: Class) -> u8 {
     match class {
         Class::Unrecognised => 0,
         Class::Open => 1,
@@ -158,6 +159,6 @@ fn finality(class: Class) -> u8 {
     }
 }
 
-fn differ<T: Ord>(all: impl Iterator<Item = T>) -> bool {
+fn has_differing_values<T: Ord>(all: impl Iterator<Item = T>) -> bool {
     all.collect::<BTreeSet<T>>().len() > 1
 }

@@ -2,8 +2,8 @@
 
 use crate::case::Case;
 
-/// Returns a sentence for each missing source. An empty source is not missing.
-pub(super) fn sources(case: &Case) -> Vec<String> {
+/// Returns a sentence for each source of evidence that the support case lacks. An empty source is not missing.
+pub(super) fn describe_missing_sources(case: &Case) -> Vec<String> {
     let table = [
         (
             case.charges.is_none(),

@@ -8,46 +8,46 @@ use payments::evidence::Class;
 use payments::ids::ProviderRef;
 use payments::time::{Instant, Seconds, age};
 
-/// The longest time between a charge and its line in a report.
-const REPORTED_WITHIN: Seconds = Seconds(14 * 24 * 3_600);
+/// The longest time between a charge and its line in a settlement report.
+const MAX_SETTLEMENT_DELAY: Seconds = Seconds(14 * 24 * 3_600);
 
 /// The maximum difference between the provider's clock and ours.
-pub(super) const PROVIDER_SKEW: Seconds = Seconds(120);
+pub(super) const MAX_PROVIDER_CLOCK_SKEW: Seconds = Seconds(120);
 
 /// The ids that name the same charge.
 #[derive(Debug, Default)]
-pub(super) struct Names<'a> {
-    /// Maps an id to the id that it was joined with. The last id of a chain represents them all.
+pub(super) struct ChargeAliases<'a> {
+    /// Maps each charge id to the id that it was merged with. The last id of a chain represents them all.
     joined: HashMap<&'a str, &'a str>,
 }
 
 /// Whether two ids can name the same charge, judging by their prefixes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kinds {
-    /// `ch_1` and `ch_2`: two charges.
+pub(super) enum IdPrefixMatch {
+    /// The ids have the same prefix, as `ch_1` and `ch_2` do, so they name two charges.
     Same,
-    /// `pi_1` and `ch_1`: perhaps one charge.
+    /// The ids have different prefixes, as `pi_1` and `ch_1` do, so they may name one charge.
     Different,
     NotKnown,
 }
 
-/// A charge that we know by one id, and whose line in the report may carry another.
+/// A charge that we know by one id, and whose settlement report line may carry another id.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Known<'a> {
+pub(super) struct SettlementMatchCandidate<'a> {
     pub name: &'a str,
     pub amount: Option<i64>,
     pub currency: Option<&'a str>,
     pub at: Option<Instant>,
-    /// Whether `amount` is only what our row asked for, so that less may have been captured.
+    /// Whether `amount` is only what our payment row requested, so that less may have been captured.
     pub is_upper_limit: bool,
 }
 
-impl Known<'_> {
+impl SettlementMatchCandidate<'_> {
     /// Whether a report line may describe this charge under another id.
-    fn may_be(&self, name: &str, line: &SettlementLine) -> bool {
+    fn may_match_settlement_line(&self, name: &str, line: &SettlementLine) -> bool {
         let soon = self.at.zip(line.at).is_none_or(|(made, at)| {
-            crate::verdict::names::PROVIDER_SKEW.before(made) <= at
-                && at <= REPORTED_WITHIN.after(made)
+            crate::verdict::names::MAX_PROVIDER_CLOCK_SKEW.before(made) <= at
+                && at <= MAX_SETTLEMENT_DELAY.after(made)
         });
         let amounts = self.amount.zip(line.amount.map(i64::saturating_abs));
         amounts
@@ -56,21 +56,21 @@ impl Known<'_> {
                 .currency
                 .zip(line.currency.as_deref())
                 .is_some_and(|(a, b)| a.eq_ignore_ascii_case(b))
-            && kinds(self.name, name) != Kinds::Same
+            && compare_id_prefixes(self.name, name) != IdPrefixMatch::Same
             && soon
     }
 }
 
 /// The ids that are preferred as a charge's main id.
-struct Preferred<'a> {
+struct PreferredChargeIds<'a> {
     listed: BTreeSet<&'a str>,
     stored: BTreeSet<&'a str>,
 }
 
-/// A row that has aliases. The field order is the sort order that decides which row gets a shared
-/// alias.
+/// The ids of a provider charge or a settlement line that has aliases. The field order is the sort order that decides
+/// which of them gets a shared alias.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Carrier<'a> {
+struct ChargeRowWithAliases<'a> {
     took_no_money: bool,
     at: Option<Instant>,
     own: Option<&'a str>,
@@ -79,51 +79,58 @@ struct Carrier<'a> {
 
 /// Assigns each alias to one charge, so that charges that share an invoice, a payment id or a
 /// placeholder are not merged.
-fn alias_owners<'a>(rows: impl Iterator<Item = Carrier<'a>>) -> BTreeMap<&'a str, &'a str> {
-    let mut rows: Vec<Carrier<'a>> = rows.filter(|row| !row.aliases.is_empty()).collect();
+fn assign_aliases_to_charges<'a>(
+    rows: impl Iterator<Item = ChargeRowWithAliases<'a>>,
+) -> BTreeMap<&'a str, &'a str> {
+    let mut rows: Vec<ChargeRowWithAliases<'a>> =
+        rows.filter(|row| !row.aliases.is_empty()).collect();
     rows.sort();
     let mut owners = BTreeMap::new();
     for row in rows {
         let Some(own) = row.own else { continue };
-        for alias in row.aliases.iter().filter_map(|alias| name(Some(alias))) {
+        for alias in row
+            .aliases
+            .iter()
+            .filter_map(|alias| non_empty_provider_ref(Some(alias)))
+        {
             owners.entry(alias).or_insert(own);
         }
     }
     owners
 }
 
-impl<'a> Names<'a> {
+impl<'a> ChargeAliases<'a> {
     /// Groups the ids that the sources list as aliases of one charge.
     pub(super) fn new(case: &'a Case) -> Self {
         let charges = case.charges.iter().flatten();
         let lines = case.settlements.iter().flatten();
-        let preferred = Preferred {
+        let preferred = PreferredChargeIds {
             listed: charges
                 .clone()
-                .filter_map(|row| name(row.provider_ref.as_ref()))
+                .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref()))
                 .collect(),
             stored: (case.payments.iter().flatten())
-                .filter_map(|row| name(row.provider_ref.as_ref()))
+                .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref()))
                 .collect(),
         };
-        let of_charges = charges.map(|row| Carrier {
-            took_no_money: !row.class.is_some_and(Class::moved_money),
+        let of_charges = charges.map(|row| ChargeRowWithAliases {
+            took_no_money: !row.class.is_some_and(Class::has_ever_moved_money),
             at: row.created_at,
-            own: name(row.provider_ref.as_ref()),
+            own: non_empty_provider_ref(row.provider_ref.as_ref()),
             aliases: &row.aliases,
         });
-        let of_lines = lines.map(|row| Carrier {
+        let of_lines = lines.map(|row| ChargeRowWithAliases {
             took_no_money: row.kind.as_deref() != Some("charge"),
             at: row.at,
-            own: name(row.provider_ref.as_ref()),
+            own: non_empty_provider_ref(row.provider_ref.as_ref()),
             aliases: &row.aliases,
         });
         let mut names = Self::default();
-        for (alias, own) in alias_owners(of_charges)
+        for (alias, own) in assign_aliases_to_charges(of_charges)
             .into_iter()
-            .chain(alias_owners(of_lines))
+            .chain(assign_aliases_to_charges(of_lines))
         {
-            names.join(own, alias, &preferred);
+            names.merge_ids(own, alias, &preferred);
         }
         names
     }
@@ -139,9 +146,9 @@ impl<'a> Names<'a> {
         name
     }
 
-    /// Merges two ids. The main id is the one that the provider lists, else the one that we store,
-    /// else the first in alphabetical order.
-    fn join(&mut self, one: &'a str, other: &'a str, preferred: &Preferred<'_>) {
+    /// Merges two ids of one charge. The main id is the one that the provider lists, else the one that we store, else
+    /// the first in alphabetical order.
+    fn merge_ids(&mut self, one: &'a str, other: &'a str, preferred: &PreferredChargeIds<'_>) {
         let (one, other) = (self.main(one), self.main(other));
         let rank = |name: &str| {
             (
@@ -159,15 +166,15 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Matches report lines to known charges that have an id of another kind, by amount, currency
-    /// and time. Returns the charges whose match is uncertain.
-    pub(super) fn match_lines(
+    /// Matches settlement report lines to known charges whose id has another prefix, by amount, currency and time.
+    /// Returns the charges whose match is uncertain.
+    pub(super) fn match_settlement_lines(
         &mut self,
-        known: &[Known<'a>],
+        known: &[SettlementMatchCandidate<'a>],
         lines: &BTreeMap<&'a str, &'a SettlementLine>,
         reduced: impl Fn(&str) -> bool,
     ) -> BTreeSet<&'a str> {
-        let mut free: Vec<&Known<'a>> = known
+        let mut free: Vec<&SettlementMatchCandidate<'a>> = known
             .iter()
             .filter(|one| !lines.contains_key(one.name))
             .collect();
@@ -182,7 +189,10 @@ impl<'a> Names<'a> {
         for (name, line) in &strange {
             // If several charges match, choose the nearest in time.
             let fitting: Vec<usize> = (0..free.len())
-                .filter(|nth| free.get(*nth).is_some_and(|one| one.may_be(name, line)))
+                .filter(|nth| {
+                    free.get(*nth)
+                        .is_some_and(|one| one.may_match_settlement_line(name, line))
+                })
                 .collect();
             let apart = |nth: &usize| {
                 let at = free.get(*nth).and_then(|one| one.at);
@@ -195,7 +205,8 @@ impl<'a> Names<'a> {
             // With several candidates, it is not certain which charge a refund belongs to.
             let rivals = || {
                 strange.iter().filter(|(other, line)| {
-                    free.get(nearest).is_some_and(|one| one.may_be(other, line))
+                    free.get(nearest)
+                        .is_some_and(|one| one.may_match_settlement_line(other, line))
                 })
             };
             if (fitting.len() > 1 && reduced(name))
@@ -209,7 +220,7 @@ impl<'a> Names<'a> {
                 );
             }
             let one = free.remove(nearest);
-            if kinds(one.name, name) == Kinds::NotKnown {
+            if compare_id_prefixes(one.name, name) == IdPrefixMatch::NotKnown {
                 unsure.insert(one.name);
             }
             self.joined.insert(name, one.name);
@@ -219,12 +230,12 @@ impl<'a> Names<'a> {
 }
 
 /// Returns the id as text, unless it is missing or empty.
-pub(super) fn name(of: Option<&ProviderRef>) -> Option<&str> {
+pub(super) fn non_empty_provider_ref(of: Option<&ProviderRef>) -> Option<&str> {
     of.map(ProviderRef::as_str).filter(|name| !name.is_empty())
 }
 
 /// Compares the prefixes of two ids. Providers put the object type before the first underscore.
-pub(super) fn kinds(one: &str, other: &str) -> Kinds {
+pub(super) fn compare_id_prefixes(one: &str, other: &str) -> IdPrefixMatch {
     let kind = |name: &str| {
         let (kind, _) = name.split_once('_')?;
         let plain = !kind.is_empty()
@@ -233,8 +244,8 @@ pub(super) fn kinds(one: &str, other: &str) -> Kinds {
         plain.then(|| kind.to_ascii_lowercase())
     };
     match (kind(one), kind(other)) {
-        (Some(one), Some(other)) if one == other => Kinds::Same,
-        (Some(_), Some(_)) => Kinds::Different,
-        (None, _) | (_, None) => Kinds::NotKnown,
+        (Some(one), Some(other)) if one == other => IdPrefixMatch::Same,
+        (Some(_), Some(_)) => IdPrefixMatch::Different,
+        (None, _) | (_, None) => IdPrefixMatch::NotKnown,
     }
 }

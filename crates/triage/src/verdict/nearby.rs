@@ -3,15 +3,15 @@
 //!
 //! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
 
-use super::cause::at;
+use super::cause::format_optional_time;
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Verdict};
-use crate::case::{Case, NearbyOrder};
+use crate::case::{Case, NearbyCustomerOrder};
 use payments::ids::ProviderRef;
 
-pub(super) fn weigh(case: &Case, judged: &mut PurchaseVerdict) {
-    let mut orders: Vec<&NearbyOrder> = case.nearby.iter().collect();
+pub(super) fn report_similar_customer_orders(case: &Case, judged: &mut PurchaseVerdict) {
+    let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
     // Skip orders that are already part of the case, as when a customer asks about all their
     // orders.
     orders.retain(|nearby| {
@@ -26,7 +26,7 @@ pub(super) fn weigh(case: &Case, judged: &mut PurchaseVerdict) {
         let opening = format!(
             "The same customer also has order {} for the same amount, created at {}.",
             order.map_or("without a number", |order| order.as_str()),
-            at(row.created_at)
+            format_optional_time(row.created_at)
         );
         let charges: Vec<&str> = nearby.charges.iter().map(ProviderRef::as_str).collect();
         let (finding, need) = match nearby.verdict {
@@ -42,15 +42,15 @@ pub(super) fn weigh(case: &Case, judged: &mut PurchaseVerdict) {
                     charges.join(", "),
                     verdict.as_str().replace('_', " ")
                 ),
-                Some(Need::Person),
+                Some(FollowUpNeed::Person),
             ),
             Some(_) => (
                 "It is not known whether that order was charged.".to_owned(),
-                Some(Need::Person),
+                Some(FollowUpNeed::Person),
             ),
             None => (
                 "That order was not looked up at the provider.".to_owned(),
-                Some(Need::Lookup),
+                Some(FollowUpNeed::Lookup),
             ),
         };
         let sentence = format!("{opening} {finding}");
@@ -59,7 +59,7 @@ pub(super) fn weigh(case: &Case, judged: &mut PurchaseVerdict) {
             Some(need) if matches!(judged.verdict, Verdict::ChargedOnce | Verdict::NotCharged) => {
                 judged.because.insert(0, sentence);
                 judged.needs.insert(need);
-                judged.at_most(Confidence::Medium);
+                judged.cap_confidence(Confidence::Medium);
             }
             Some(_) | None => judged.because.push(sentence),
         }

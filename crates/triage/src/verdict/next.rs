@@ -4,33 +4,34 @@ use std::collections::BTreeSet;
 
 use super::Next;
 
-/// A need that the evidence shows. The first in this order decides the next step.
+/// A follow-up action that the evidence calls for. Of several, the variant that is declared first decides what support
+/// should do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Need {
+pub(super) enum FollowUpNeed {
     /// A refund is in progress. Another one would pay the customer twice.
     RefundOnItsWay,
     /// A charge is disputed or was charged back: the bank decides, and a refund on top would pay twice.
     Disputed,
     /// One purchase was charged more than once, and that is proven.
     RefundOne,
-    /// The recovery table refuses, or sources contradict each other.
+    /// A person has to decide, because the recovery decision table refuses to act or the sources contradict each other.
     Person,
-    /// There is no look-up, or it is too old.
+    /// A provider look-up is needed, because there is none or it is too old.
     Lookup,
-    /// Something is not final yet.
+    /// Support has to wait, because something is not final yet.
     Time,
-    /// The recovery table has a step to take.
+    /// The recovery decision table has a recovery step to take for the payment.
     Recovery,
 }
 
-/// The next step of a support answer.
-pub(super) fn next(needs: &BTreeSet<Need>) -> Next {
+/// Chooses what support should do next from the follow-up need with the highest priority.
+pub(super) fn next(needs: &BTreeSet<FollowUpNeed>) -> Next {
     match needs.first() {
-        Some(Need::RefundOnItsWay | Need::Time) => Next::Wait,
-        Some(Need::Disputed | Need::Person) => Next::Escalate,
-        Some(Need::RefundOne) => Next::RefundOne,
-        Some(Need::Lookup) => Next::Lookup,
-        Some(Need::Recovery) => Next::Resume,
+        Some(FollowUpNeed::RefundOnItsWay | FollowUpNeed::Time) => Next::Wait,
+        Some(FollowUpNeed::Disputed | FollowUpNeed::Person) => Next::Escalate,
+        Some(FollowUpNeed::RefundOne) => Next::RefundOne,
+        Some(FollowUpNeed::Lookup) => Next::Lookup,
+        Some(FollowUpNeed::Recovery) => Next::Resume,
         None => Next::TellCustomer,
     }
 }

@@ -1,18 +1,18 @@
 //! Weakens a verdict when some keys were not looked up or some rows were not read.
 
-use super::case_facts::{CaseFacts, Purchase};
+use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Next, Verdict};
 use crate::case::Case;
 use payments::ids::RecordId;
 
-const NAMED: usize = 6;
+const MAX_LISTED_KEYS: usize = 6;
 
 /// Withdraws the claims that incomplete evidence cannot support. Two unrefunded charges remain a
 /// double charge.
-pub(super) fn weigh(
-    case_facts: &CaseFacts<'_>,
+pub(super) fn weaken_for_incomplete_evidence(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
@@ -27,20 +27,20 @@ pub(super) fn weigh(
     };
     let can_resume = |id: &RecordId| {
         let mut steps = case.steps.iter();
-        steps.any(|step| step.is_of(id) && step.next == Some(Next::Resume))
+        steps.any(|step| step.belongs_to_record(id) && step.next == Some(Next::Resume))
     };
     if case.not_asked.iter().any(|id| mine(&id)) {
-        judged.at_most(Confidence::Medium);
+        judged.cap_confidence(Confidence::Medium);
         match judged.verdict {
             Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders => {
                 judged.verdict = Verdict::NotKnown;
                 judged.note = None;
-                judged.needs.insert(Need::Lookup);
+                judged.needs.insert(FollowUpNeed::Lookup);
             }
             // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
             Verdict::PaidNotRecorded if case.not_asked.iter().filter(mine).all(can_resume) => {}
             Verdict::PaidNotRecorded => {
-                judged.needs.insert(Need::Lookup);
+                judged.needs.insert(FollowUpNeed::Lookup);
             }
             Verdict::ChargedTwice
             | Verdict::InDoubt
@@ -53,21 +53,22 @@ pub(super) fn weigh(
             judged.verdict = Verdict::NotKnown;
             judged.note = None;
         }
-        judged.needs.insert(Need::Person);
-        judged.needs.remove(&Need::RefundOne);
+        judged.needs.insert(FollowUpNeed::Person);
+        judged.needs.remove(&FollowUpNeed::RefundOne);
         judged.confidence = Confidence::Low;
     }
 }
 
-/// Returns sentences about the keys that were not looked up and the rows that were not read.
-pub(super) fn sentences(case: &Case) -> Vec<String> {
+/// Returns sentences about the idempotency keys that were not looked up at the provider, and the rows that were not
+/// read.
+pub(super) fn describe_incomplete_evidence(case: &Case) -> Vec<String> {
     let mut keys: Vec<String> = case
         .not_asked
         .iter()
-        .take(NAMED)
+        .take(MAX_LISTED_KEYS)
         .map(ToString::to_string)
         .collect();
-    let more = case.not_asked.len().saturating_sub(NAMED);
+    let more = case.not_asked.len().saturating_sub(MAX_LISTED_KEYS);
     if more > 0 {
         keys.push(format!("{more} more"));
     }

@@ -1,23 +1,27 @@
 //! Explains what the second line on the statement of a customer who was charged once may be.
 
-use super::Note;
-use super::case_facts::{CaseFacts, Purchase};
+use super::ChargedOnceNote;
+use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::charge_state::ChargeState;
 use crate::case::PaymentRow;
 use payments::payment::PaymentStatus;
 
-/// Whether a note is true of a purchase.
-type Holds = fn(&CaseFacts<'_>, &Purchase<'_>) -> bool;
+/// A function that tests whether an explanation for a second line on the customer's bank statement applies to a
+/// purchase.
+type StatementNotePredicate = fn(&EvidenceByPurchase<'_>, &Purchase<'_>) -> bool;
 
-/// Returns the note that best explains the customer's statement. Notes about money that moved take
-/// precedence.
-pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Option<Note> {
-    let rules: [(Note, Holds); 5] = [
-        (Note::Refunded, refunded),
-        (Note::HoldOnly, hold_only),
-        (Note::EventAppliedTwice, event_applied_twice),
-        (Note::DeclinedBefore, declined_before),
-        (Note::Replayed, replayed),
+/// Returns the note that best explains a second line on the bank statement of a customer who was charged once. Notes
+/// about money that moved take precedence.
+pub(super) fn find_bank_statement_note(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+) -> Option<ChargedOnceNote> {
+    let rules: [(ChargedOnceNote, StatementNotePredicate); 5] = [
+        (ChargedOnceNote::Refunded, has_refund_or_chargeback),
+        (ChargedOnceNote::HoldOnly, has_uncaptured_hold),
+        (ChargedOnceNote::EventAppliedTwice, event_applied_twice),
+        (ChargedOnceNote::DeclinedBefore, has_declined_attempt),
+        (ChargedOnceNote::Replayed, has_replayed_request),
     ];
     rules
         .into_iter()
@@ -25,7 +29,7 @@ pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Optio
         .map(|(note, _)| note)
 }
 
-fn refunded(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+fn has_refund_or_chargeback(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     purchase.charges.iter().any(|charge| {
         matches!(
             charge.seen.state,
@@ -34,19 +38,19 @@ fn refunded(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     })
 }
 
-fn hold_only(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+fn has_uncaptured_hold(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     purchase
         .charges
         .iter()
         .any(|charge| charge.seen.state == ChargeState::Held && !charge.is_authorisation)
 }
 
-fn event_applied_twice(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+fn event_applied_twice(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let hooks = case_facts.case.webhooks.as_deref().unwrap_or_default();
     let ours = hooks.iter().filter(|hook| {
         hook.provider_ref.as_ref().is_none_or(|of| {
             purchase
-                .charge(case_facts.names.main(of.as_str()))
+                .charge_by_provider_id(case_facts.names.main(of.as_str()))
                 .is_some()
         })
     });
@@ -65,7 +69,7 @@ fn event_applied_twice(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> b
     applied.values().any(|times| *times > 1)
 }
 
-fn declined_before(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+fn has_declined_attempt(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let refused = purchase
         .charges
         .iter()
@@ -77,14 +81,16 @@ fn declined_before(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool 
 }
 
 /// Whether an attempt without a charge was marked failed after a timeout, and not after a decline.
-pub(super) fn timed_out(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase
-        .payments
-        .iter()
-        .any(|row| purchase.charge_of(row).is_none() && failed_by_time_out(case_facts, row))
+pub(super) fn has_timed_out_attempt(
+    case_facts: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+) -> bool {
+    purchase.payments.iter().any(|row| {
+        purchase.charge_for_payment(row).is_none() && failed_by_time_out(case_facts, row)
+    })
 }
 
-fn failed_by_time_out(case_facts: &CaseFacts<'_>, row: &PaymentRow) -> bool {
+fn failed_by_time_out(case_facts: &EvidenceByPurchase<'_>, row: &PaymentRow) -> bool {
     let changes = row
         .id
         .as_ref()
@@ -104,7 +110,7 @@ pub(super) fn mentions_timeout(reason: &str) -> bool {
         .any(|word| reason.contains(word))
 }
 
-fn replayed(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+fn has_replayed_request(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     purchase
         .requests
         .iter()

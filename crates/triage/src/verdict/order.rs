@@ -1,58 +1,61 @@
 //! Keeps a ticket open when the payment has succeeded and its order is not paid, or when a placed
 //! order has lost its hold.
 
-use super::case_facts::{CaseFacts, Placed, Purchase};
+use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::charge_state::ChargeState;
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Verdict};
-use crate::case::{OrderState, PaymentRow};
-use payments::time::{Instant, Seconds, clock};
+use crate::case::{OrderStateDespitePayment, PaymentRow};
+use payments::time::{Instant, Seconds, format_time_of_day};
 
-/// The time that an application gets to update the order. Rule I17 allows the same.
-const GRACE: Seconds = Seconds(300);
+/// The time that an application gets to update the order after its payment succeeds. Rule I17 allows the same time.
+const ORDER_UPDATE_GRACE_PERIOD: Seconds = Seconds(300);
 
-pub(super) fn weigh(
-    case_facts: &CaseFacts<'_>,
+pub(super) fn report_order_state(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
     report_lapsed_hold(purchase, judged);
     let keeps_money = purchase
-        .standing()
+        .unrefunded_charges()
         .any(|charge| charge.seen.state == ChargeState::Taken);
     let rows = purchase.payments.iter();
     let worst = rows
         .filter_map(|row| Some((row.order_state?, *row)))
-        .min_by_key(|(state, row)| (*state, row.updated_at, row.name()));
+        .min_by_key(|(state, row)| (*state, row.updated_at, row.id_for_display()));
     let Some((state, row)) = worst.filter(|_| keeps_money) else {
         return;
     };
-    let finding = describe(state, row);
-    if matches!(state, OrderState::PartlyPaid | OrderState::LaterStatus) {
+    let finding = describe_order_state(state, row);
+    if matches!(
+        state,
+        OrderStateDespitePayment::PartlyPaid | OrderStateDespitePayment::LaterStatus
+    ) {
         judged.because.push(finding);
         return;
     }
-    if let Some(end) = end_of_grace(row, case_facts.case.now) {
+    if let Some(end) = order_update_deadline(row, case_facts.case.now) {
         let sentence = format!(
             "{finding} Your application may still be updating it. Check again at {}.",
-            clock(end)
+            format_time_of_day(end)
         );
         judged.because.insert(0, sentence);
-        judged.needs.insert(Need::Time);
-        judged.at_most(Confidence::Medium);
+        judged.needs.insert(FollowUpNeed::Time);
+        judged.cap_confidence(Confidence::Medium);
         return;
     }
     judged.because.insert(0, finding);
     // A look-up comes first, because it may show that the charge was refunded.
-    if !judged.needs.contains(&Need::Lookup) {
-        judged.needs.insert(Need::Person);
+    if !judged.needs.contains(&FollowUpNeed::Lookup) {
+        judged.needs.insert(FollowUpNeed::Person);
     }
-    if state.is_unserved() && judged.verdict == Verdict::ChargedOnce {
+    if state.is_missing_cancelled_or_unpaid() && judged.verdict == Verdict::ChargedOnce {
         judged.verdict = Verdict::PaidNotRecorded;
         judged.note = None;
         let advice = "Complete the order in your application, or refund the charge.";
-        let steps = purchase.steps(case_facts.case);
+        let steps = purchase.recovery_steps(case_facts.case);
         let own = steps.filter(|step| step.next.is_none());
         let own = own.filter_map(|step| step.instruction.clone());
         let sentences = std::iter::once(advice.to_owned()).chain(own);
@@ -60,9 +63,9 @@ pub(super) fn weigh(
     }
 }
 
-/// An order that was placed on a hold is left without money when the hold ends uncaptured.
+/// Reports an order that relies on an authorisation hold and is left without money because the hold ended uncaptured.
 fn report_lapsed_hold(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
-    let has_ended = |charge: &Placed<'_>| {
+    let has_ended = |charge: &LinkedCharge<'_>| {
         matches!(
             charge.seen.state,
             ChargeState::Refused | ChargeState::Refunded
@@ -78,40 +81,40 @@ fn report_lapsed_hold(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
                 purchase.name
             ),
         );
-        judged.needs.insert(Need::Person);
+        judged.needs.insert(FollowUpNeed::Person);
     }
 }
 
-/// Returns the end of the payment's grace time, if that is still ahead.
-fn end_of_grace(row: &PaymentRow, now: Option<Instant>) -> Option<Instant> {
-    let end = GRACE.after(row.updated_at.or(row.created_at)?);
+/// Returns the end of the grace period in which the application may update the payment's order, if that is still ahead.
+fn order_update_deadline(row: &PaymentRow, now: Option<Instant>) -> Option<Instant> {
+    let end = ORDER_UPDATE_GRACE_PERIOD.after(row.updated_at.or(row.created_at)?);
     (now? < end).then_some(end)
 }
 
-fn describe(state: OrderState, row: &PaymentRow) -> String {
+fn describe_order_state(state: OrderStateDespitePayment, row: &PaymentRow) -> String {
     let status = row.order_status.as_ref();
     let shown = status.map(|status| format!(" (status {status})"));
     let shown = shown.unwrap_or_default();
     let rest = match state {
-        OrderState::Missing => "but its order does not exist".to_owned(),
-        OrderState::Cancelled => format!("but its order is cancelled{shown}"),
-        OrderState::Unpaid => format!("but its order is not paid{shown}"),
-        OrderState::UnknownStatus => format!(
+        OrderStateDespitePayment::Missing => "but its order does not exist".to_owned(),
+        OrderStateDespitePayment::Cancelled => format!("but its order is cancelled{shown}"),
+        OrderStateDespitePayment::Unpaid => format!("but its order is not paid{shown}"),
+        OrderStateDespitePayment::UnknownStatus => format!(
             "but it is not known whether its order is paid{shown}. If that status means paid, \
              add it to `paid` in the mapping's orders"
         ),
-        OrderState::Undecided => {
+        OrderStateDespitePayment::Undecided => {
             format!("but no paid order was found for it{shown}. Check what the customer received")
         }
-        OrderState::Refunded => format!(
+        OrderStateDespitePayment::Refunded => format!(
             "and our database shows a refund or a return for its order{shown}, but the charge \
              is not known to be refunded in full"
         ),
-        OrderState::PartlyPaid => format!("and its order is not paid in full{shown}"),
-        OrderState::LaterStatus => format!(
+        OrderStateDespitePayment::PartlyPaid => format!("and its order is not paid in full{shown}"),
+        OrderStateDespitePayment::LaterStatus => format!(
             "and its order is at a stage that follows payment{shown}. Add that status to `paid` \
              in the mapping's orders"
         ),
     };
-    format!("Payment {} has succeeded, {rest}.", row.name())
+    format!("Payment {} has succeeded, {rest}.", row.id_for_display())
 }

@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 
 use super::case_facts::Purchase;
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Verdict};
-use crate::case::{Coverage, PaymentRow, money};
+use crate::case::{PaymentRow, ProviderNotQueryableReason, money_if_known};
 use payments::payment::PaymentStatus;
 
-pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
+pub(super) fn report_other_payment_methods(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     for row in &purchase.other_methods {
         let sentence = format!(
             "Payment {} uses the method {}, and our database says {}. It cannot be looked up \
              at the configured provider. Check the bank statement, or wherever that method \
              is recorded.",
-            row.name(),
+            row.id_for_display(),
             row.provider
                 .as_ref()
                 .map_or("of another kind", |name| name.as_str()),
@@ -23,20 +23,20 @@ pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
                 .as_ref()
                 .map_or_else(|| "nothing".to_owned(), ToString::to_string),
         );
-        if decides(purchase, row) {
-            judged.cannot_rule_out_a_charge(sentence);
+        if verdict_depends_on_payment(purchase, row) {
+            judged.mark_further_charge_possible(sentence);
         } else {
             judged.because.push(sentence);
         }
         if row.status == Some(PaymentStatus::Succeeded) {
-            judged.at_most(Confidence::Medium);
+            judged.cap_confidence(Confidence::Medium);
         }
     }
-    if judged.verdict == Verdict::NotKnown || judged.needs.contains(&Need::Lookup) {
+    if judged.verdict == Verdict::NotKnown || judged.needs.contains(&FollowUpNeed::Lookup) {
         let providers: BTreeSet<_> = purchase
             .payments
             .iter()
-            .filter(|row| row.coverage == Some(Coverage::NoAdapter))
+            .filter(|row| row.coverage == Some(ProviderNotQueryableReason::NoAdapter))
             .filter_map(|row| row.provider.as_ref())
             .collect();
         judged.because.extend(providers.into_iter().map(|name| {
@@ -49,16 +49,16 @@ pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     }
 }
 
-/// Whether the answer depends on what became of this payment.
-fn decides(purchase: &Purchase<'_>, row: &PaymentRow) -> bool {
-    if purchase.standing().next().is_none() {
+/// Whether the purchase's verdict depends on the outcome of this payment, which cannot be looked up at the provider.
+fn verdict_depends_on_payment(purchase: &Purchase<'_>, row: &PaymentRow) -> bool {
+    if purchase.unrefunded_charges().next().is_none() {
         return purchase.payments.is_empty() || row.status != Some(PaymentStatus::Failed);
     }
     // Together with a charge, a gift card normally pays part of the price. An equal amount suggests
     // that the purchase was paid twice.
-    let amount = money(row.amount, row.currency.as_ref());
+    let amount = money_if_known(row.amount, row.currency.as_ref());
     row.status == Some(PaymentStatus::Succeeded)
         && purchase
-            .standing()
-            .any(|charge| money(charge.seen.kept, charge.seen.currency) == amount)
+            .unrefunded_charges()
+            .any(|charge| money_if_known(charge.seen.kept, charge.seen.currency) == amount)
 }

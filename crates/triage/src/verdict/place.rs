@@ -3,26 +3,26 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::MergedCharge;
-use super::names::{Names, name};
-use crate::case::{Case, PaymentRow, is_keyless};
+use super::names::{ChargeAliases, non_empty_provider_ref};
+use crate::case::{Case, PaymentRow, is_keyless_payment_id};
 use payments::ids::{Key, OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
-use payments::spelling::{Spelling, same_order};
+use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
 /// The identity of a purchase: its order, or a substitute if it has none.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Place {
+pub(super) enum PurchaseIdentity {
     /// An order, with its scope if that is known.
     Order(Option<String>, String),
     Key(String, String),
-    /// A payment of ours that names neither order nor key.
+    /// The purchase is identified by a payment that has neither an order nor an idempotency key.
     Payment(String),
-    /// A charge that names nothing of ours.
+    /// The purchase is identified by a charge that carries none of our ids.
     Charge(String),
 }
 
-impl Place {
-    /// The name used in sentences.
+impl PurchaseIdentity {
+    /// Returns the name of the purchase as it is used in sentences.
     pub(super) fn name(&self) -> String {
         match self {
             Self::Order(_, order) => format!("order {order}"),
@@ -34,51 +34,55 @@ impl Place {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Owner<'a> {
-    /// The purchase of the charge; absent when the charge names nothing of ours.
-    pub place: Option<Place>,
+pub(super) struct ChargeAttribution<'a> {
+    /// The purchase that the charge belongs to, or `None` if the charge carries none of our ids.
+    pub place: Option<PurchaseIdentity>,
     /// Our idempotency key for the charge, if it is known.
     pub key: Option<RecordId>,
     pub payment: Option<&'a PaymentRow>,
-    /// The payments of other purchases that also store its provider id.
+    /// The payments of other purchases that also store the charge's provider id.
     pub claimed_by: Vec<&'a PaymentRow>,
     pub warning: Option<&'static str>,
 }
 
 /// The strength of the link between a charge's ids and our rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Named {
-    /// A payment or key of ours.
+enum ChargeLinkStrength {
+    /// The charge names one of our payments or keys.
     Ours,
-    /// An order id that we have, or that the provider reports in its order field.
+    /// The charge names an order id that we have, or that the provider reports in its order field.
     Order,
-    /// A text that may be anything.
+    /// The charge carries only free text, which may mean anything.
     Text,
 }
 
-/// The rows of a case, indexed by their ids.
+/// The database rows of a support case, indexed by their ids.
 #[derive(Default)]
-pub(super) struct Index<'a> {
+pub(super) struct CaseRowIndex<'a> {
     by_ref: HashMap<&'a str, Vec<&'a PaymentRow>>,
     by_id: HashMap<&'a str, &'a PaymentRow>,
     by_key: HashMap<RecordId, &'a PaymentRow>,
     orders: HashMap<RecordId, &'a OrderId>,
-    /// The scope that each order belongs to. One customer's order is one order even if it was paid
-    /// through several scopes.
+    /// The scope (tenant) that each order belongs to. One customer's order is one order even if it was paid through
+    /// several scopes.
     homes: HashMap<(&'a str, Option<&'a str>), Option<&'a str>>,
     keys: HashMap<&'a str, BTreeSet<RecordId>>,
-    places: HashMap<&'a str, BTreeSet<Place>>,
+    places: HashMap<&'a str, BTreeSet<PurchaseIdentity>>,
 }
 
-impl<'a> Index<'a> {
-    /// Indexes a case. `payments` must have no duplicates.
-    pub(super) fn new(case: &'a Case, names: &Names<'a>, payments: &[&'a PaymentRow]) -> Self {
+impl<'a> CaseRowIndex<'a> {
+    /// Indexes the rows of a support case. `payments` must have no duplicates.
+    pub(super) fn new(
+        case: &'a Case,
+        names: &ChargeAliases<'a>,
+        payments: &[&'a PaymentRow],
+    ) -> Self {
         let mut index = Self {
-            homes: homes(case, payments),
+            homes: resolve_order_scopes(case, payments),
             ..Self::default()
         };
         for payment in payments {
-            if let Some(of) = name(payment.provider_ref.as_ref()) {
+            if let Some(of) = non_empty_provider_ref(payment.provider_ref.as_ref()) {
                 index
                     .by_ref
                     .entry(names.main(of))
@@ -88,7 +92,7 @@ impl<'a> Index<'a> {
             if let Some(id) = &payment.id {
                 index.by_id.entry(id.as_str()).or_insert(payment);
             }
-            index.add_key(payment.key.as_ref(), payment.record_id());
+            index.add_idempotency_key(payment.key.as_ref(), payment.record_id());
             if let Some(id) = payment.record_id() {
                 if let Some(order) = &payment.order {
                     index.orders.entry(id.clone()).or_insert(order);
@@ -100,7 +104,7 @@ impl<'a> Index<'a> {
             }
         }
         for request in case.requests.as_deref().unwrap_or_default() {
-            index.add_key(request.key.as_ref(), request.record_id());
+            index.add_idempotency_key(request.key.as_ref(), request.record_id());
             if let (Some(id), Some(order)) = (request.record_id(), &request.order) {
                 // If a key has several orders, choose the smallest id, so that row order does not
                 // matter.
@@ -111,9 +115,9 @@ impl<'a> Index<'a> {
             }
         }
         for record in case.records.as_deref().unwrap_or_default() {
-            index.add_key(record.key.as_ref(), record.record_id());
+            index.add_idempotency_key(record.key.as_ref(), record.record_id());
         }
-        index.learn_orders(case);
+        index.infer_orders_from_charges(case);
         let orders = case
             .requests
             .iter()
@@ -126,27 +130,27 @@ impl<'a> Index<'a> {
         );
         for (order, scope) in orders {
             if let Some(order) = order {
-                let at = index.order(order, scope);
+                let at = index.purchase_of_order(order, scope);
                 index.places.entry(order.as_str()).or_default().insert(at);
             }
         }
         for row in payments {
             if let Some(code) = &row.order_code {
-                let at = index.payment(row);
+                let at = index.purchase_of_payment(row);
                 index.places.entry(code.as_str()).or_default().insert(at);
             }
         }
         index
     }
 
-    fn add_key(&mut self, key: Option<&'a Key>, record: Option<RecordId>) {
+    fn add_idempotency_key(&mut self, key: Option<&'a Key>, record: Option<RecordId>) {
         if let (Some(key), Some(record)) = (key, record) {
             self.keys.entry(key.as_str()).or_default().insert(record);
         }
     }
 
-    /// Learns a key's order from its charges, if our database does not have it.
-    fn learn_orders(&mut self, case: &'a Case) {
+    /// Infers the order of an idempotency key from the key's charges, if our database does not have the order.
+    fn infer_orders_from_charges(&mut self, case: &'a Case) {
         let mut reported: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
         for charge in case.charges.iter().flatten() {
             let order = charge
@@ -156,7 +160,7 @@ impl<'a> Index<'a> {
             let sent = charge
                 .provider_key
                 .as_ref()
-                .and_then(|sent| self.key_within(sent.as_str()));
+                .and_then(|sent| self.extract_our_idempotency_key(sent.as_str()));
             if let (Some(order), Some(id)) = (order, sent) {
                 let known = reported.entry(id).or_insert(order);
                 *known = order.min(*known);
@@ -167,27 +171,31 @@ impl<'a> Index<'a> {
         }
     }
 
-    pub(super) fn order(&self, order: &OrderId, scope: Option<&Scope>) -> Place {
+    pub(super) fn purchase_of_order(
+        &self,
+        order: &OrderId,
+        scope: Option<&Scope>,
+    ) -> PurchaseIdentity {
         let scope = scope.map(Scope::as_str);
         let home = self
             .homes
             .get(&(order.as_str(), scope))
             .copied()
             .unwrap_or(scope);
-        Place::Order(home.map(str::to_owned), order.to_string())
+        PurchaseIdentity::Order(home.map(str::to_owned), order.to_string())
     }
 
-    /// Returns the purchase of a key, which is its order if that is known.
-    pub(super) fn key(&self, id: &RecordId) -> Place {
+    /// Returns the purchase that an idempotency key belongs to, which is the key's order if that is known.
+    pub(super) fn purchase_of_idempotency_key(&self, id: &RecordId) -> PurchaseIdentity {
         match self.orders.get(id) {
-            Some(order) => self.order(order, Some(&id.scope)),
-            None => Place::Key(id.scope.to_string(), id.key.to_string()),
+            Some(order) => self.purchase_of_order(order, Some(&id.scope)),
+            None => PurchaseIdentity::Key(id.scope.to_string(), id.key.to_string()),
         }
     }
 
-    pub(super) fn payment(&self, payment: &PaymentRow) -> Place {
+    pub(super) fn purchase_of_payment(&self, payment: &PaymentRow) -> PurchaseIdentity {
         if let Some(order) = &payment.order {
-            return self.order(order, payment.scope.as_ref());
+            return self.purchase_of_order(order, payment.scope.as_ref());
         }
         let id = || {
             payment
@@ -196,24 +204,28 @@ impl<'a> Index<'a> {
                 .map(ToString::to_string)
                 .unwrap_or_default()
         };
-        payment
-            .record_id()
-            .map_or_else(|| Place::Payment(id()), |id| self.key(&id))
+        payment.record_id().map_or_else(
+            || PurchaseIdentity::Payment(id()),
+            |id| self.purchase_of_idempotency_key(&id),
+        )
     }
 
-    /// Returns the owner of a charge. The ids on the charge take precedence over a payment that
+    /// Attributes a charge to a purchase and a payment. The ids on the charge take precedence over a payment that
     /// merely stores its provider id.
-    pub(super) fn charge(&self, seen: &MergedCharge<'a>) -> Owner<'a> {
+    pub(super) fn attribute_charge_to_purchase(
+        &self,
+        seen: &MergedCharge<'a>,
+    ) -> ChargeAttribution<'a> {
         let claims = self
             .by_ref
             .get(seen.name.as_str())
             .map_or(&[][..], Vec::as_slice);
-        let (sure, named) = self.named(seen);
+        let (sure, named) = self.attribute_charge_by_its_ids(seen);
         // If several payments store the charge, prefer the one that it names, then one of the same
         // order, then one that is marked as paid.
         let fits = |payment: &&&PaymentRow| {
             let of_key = named.key.is_some() && payment.record_id() == named.key;
-            let of_order = named.place.as_ref() == Some(&self.payment(payment));
+            let of_order = named.place.as_ref() == Some(&self.purchase_of_payment(payment));
             (
                 of_key,
                 of_order,
@@ -222,26 +234,31 @@ impl<'a> Index<'a> {
         };
         let mut owner = match claims.iter().rev().max_by_key(fits).copied() {
             Some(claim)
-                if sure == Named::Text || named.place.as_ref() == Some(&self.payment(claim)) =>
+                if sure == ChargeLinkStrength::Text
+                    || named.place.as_ref() == Some(&self.purchase_of_payment(claim)) =>
             {
-                Owner {
-                    place: Some(self.payment(claim)),
+                ChargeAttribution {
+                    place: Some(self.purchase_of_payment(claim)),
                     // A payment may store another payment's charge, so prefer the key on the charge
                     // itself.
                     key: named.key.or_else(|| claim.record_id()),
                     payment: Some(claim),
-                    ..Owner::default()
+                    ..ChargeAttribution::default()
                 }
             }
             Some(_) | None => named,
         };
-        let elsewhere = |payment: &&PaymentRow| Some(self.payment(payment)) != owner.place;
+        let elsewhere =
+            |payment: &&PaymentRow| Some(self.purchase_of_payment(payment)) != owner.place;
         owner.claimed_by = claims.iter().copied().filter(elsewhere).collect();
         owner
     }
 
-    /// Returns the owner that the ids on a charge name, and the strength of that link.
-    fn named(&self, seen: &MergedCharge<'a>) -> (Named, Owner<'a>) {
+    /// Attributes a charge to a purchase by the ids that the charge carries, and returns the strength of that link too.
+    fn attribute_charge_by_its_ids(
+        &self,
+        seen: &MergedCharge<'a>,
+    ) -> (ChargeLinkStrength, ChargeAttribution<'a>) {
         // A payment that stores another charge does not record this one.
         let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
         let reference = seen
@@ -253,29 +270,31 @@ impl<'a> Index<'a> {
             .and_then(|reference| self.by_id.get(reference))
             .copied()
         {
-            let (place, key) = (Some(self.payment(payment)), payment.record_id());
+            let (place, key) = (Some(self.purchase_of_payment(payment)), payment.record_id());
             return (
-                Named::Ours,
-                Owner {
+                ChargeLinkStrength::Ours,
+                ChargeAttribution {
                     place,
                     key,
                     payment: Some(payment).filter(free),
-                    ..Owner::default()
+                    ..ChargeAttribution::default()
                 },
             );
         }
-        if let Some(id) = sent(seen).and_then(|sent| self.key_within(sent)) {
+        if let Some(id) =
+            charge_provider_key(seen).and_then(|sent| self.extract_our_idempotency_key(sent))
+        {
             let (place, payment) = (
-                Some(self.key(&id)),
+                Some(self.purchase_of_idempotency_key(&id)),
                 self.by_key.get(&id).copied().filter(free),
             );
             return (
-                Named::Ours,
-                Owner {
+                ChargeLinkStrength::Ours,
+                ChargeAttribution {
                     place,
                     key: Some(id),
                     payment,
-                    ..Owner::default()
+                    ..ChargeAttribution::default()
                 },
             );
         }
@@ -285,34 +304,47 @@ impl<'a> Index<'a> {
             |order: Option<&'a OrderId>| order.map(OrderId::as_str).filter(|id| !id.is_empty());
         // A report's order column may hold any text of the shop's. It does not outweigh a stored id.
         match (text(on_charge), text(on_line).or(reference)) {
-            (Some(order), _) => self.named_order(order, Named::Order),
-            (None, Some(other)) => self.named_order(other, Named::Text),
-            (None, None) => (Named::Text, Owner::default()),
+            (Some(order), _) => {
+                self.attribute_charge_by_order_text(order, ChargeLinkStrength::Order)
+            }
+            (None, Some(other)) => {
+                self.attribute_charge_by_order_text(other, ChargeLinkStrength::Text)
+            }
+            (None, None) => (ChargeLinkStrength::Text, ChargeAttribution::default()),
         }
     }
 
     /// Finds the order that a text on a charge names, in our spelling or a similar one.
-    fn named_order(&self, text: &str, sure: Named) -> (Named, Owner<'a>) {
-        let unknown = || Place::Order(None, text.to_owned());
-        let only = |places: &BTreeSet<Place>| places.first().filter(|_| places.len() == 1).cloned();
-        let at = |place| Owner {
+    fn attribute_charge_by_order_text(
+        &self,
+        text: &str,
+        sure: ChargeLinkStrength,
+    ) -> (ChargeLinkStrength, ChargeAttribution<'a>) {
+        let unknown = || PurchaseIdentity::Order(None, text.to_owned());
+        let only = |places: &BTreeSet<PurchaseIdentity>| {
+            places.first().filter(|_| places.len() == 1).cloned()
+        };
+        let at = |place| ChargeAttribution {
             place: Some(place),
-            ..Owner::default()
+            ..ChargeAttribution::default()
         };
         if let Some(places) = self.places.get(text) {
-            return (Named::Order, at(only(places).unwrap_or_else(unknown)));
+            return (
+                ChargeLinkStrength::Order,
+                at(only(places).unwrap_or_else(unknown)),
+            );
         }
         let mut similar = self
             .places
             .iter()
-            .filter(|(known, _)| same_order(known, text) == Spelling::Similar);
+            .filter(|(known, _)| compare_order_ids(known, text) == OrderIdSimilarity::Similar);
         if let (Some((_, places)), None) = (similar.next(), similar.next())
             && let Some(place) = only(places)
         {
             let warning = Some("the provider spells the order id differently from our database");
             return (
-                Named::Text,
-                Owner {
+                ChargeLinkStrength::Text,
+                ChargeAttribution {
                     warning,
                     ..at(place)
                 },
@@ -323,20 +355,21 @@ impl<'a> Index<'a> {
 
     /// Returns the idempotency key that a provider key contains: `pay:{scope}:{key}`, the key
     /// itself, or any other text with it.
-    pub(super) fn key_within(&self, sent: &str) -> Option<RecordId> {
+    pub(super) fn extract_our_idempotency_key(&self, sent: &str) -> Option<RecordId> {
         let whole = |part: &str| {
             let ids = self.keys.get(part)?;
             // A key that exists in two scopes is ambiguous, unless the provider key contains the
             // scope too.
             let mut reported = ids.iter().filter(|id| {
-                ids.len() == 1 || pieces(sent).any(|(_, piece)| piece == id.scope.as_str())
+                ids.len() == 1
+                    || delimited_substrings(sent).any(|(_, piece)| piece == id.scope.as_str())
             });
             match (reported.next(), reported.next()) {
                 (Some(id), None) => Some(id.clone()),
                 _ => None,
             }
         };
-        let mut parts: Vec<(bool, &str)> = pieces(sent).collect();
+        let mut parts: Vec<(bool, &str)> = delimited_substrings(sent).collect();
         parts.sort_by_key(|(_, part)| std::cmp::Reverse(part.len()));
         // A key as short as `1` matches too easily, so it has to be at the end, after a colon.
         parts
@@ -347,14 +380,16 @@ impl<'a> Index<'a> {
 }
 
 /// Whether a provider key contains an idempotency key of the case.
-pub(crate) fn contains_case_key(case: &Case, sent: &str) -> bool {
+pub(crate) fn contains_known_idempotency_key(case: &Case, sent: &str) -> bool {
     let payments: Vec<&PaymentRow> = case.payments.iter().flatten().collect();
-    let index = Index::new(case, &Names::new(case), &payments);
-    index.key_within(sent).is_some_and(|id| !is_keyless(&id))
+    let index = CaseRowIndex::new(case, &ChargeAliases::new(case), &payments);
+    index
+        .extract_our_idempotency_key(sent)
+        .is_some_and(|id| !is_keyless_payment_id(&id))
 }
 
-/// Returns the provider key of a charge, if it is not empty.
-fn sent<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
+/// Returns the idempotency key that was sent to the provider for a charge, if it is not empty.
+fn charge_provider_key<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
     seen.charge?
         .provider_key
         .as_ref()
@@ -362,12 +397,13 @@ fn sent<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
         .filter(|sent| !sent.is_empty())
 }
 
-/// The maximum number of cuts at each end of a provider key. Our key is always near an end.
-const CUTS: usize = 8;
+/// The maximum number of positions at each end of a provider key at which it is split to find our idempotency key. Our
+/// key is always near an end.
+const MAX_KEY_SPLIT_POINTS: usize = 8;
 
 /// Returns each substring between two non-alphanumeric characters, and whether it is the whole text
 /// or all that follows a colon.
-fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
+fn delimited_substrings(text: &str) -> impl Iterator<Item = (bool, &str)> {
     let signs = || {
         text.char_indices()
             .filter(|(_, sign)| !sign.is_alphanumeric())
@@ -375,10 +411,10 @@ fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
     let starts: Vec<(usize, bool)> = [(0, true)]
         .into_iter()
         .chain(signs().map(|(at, sign)| (at.saturating_add(sign.len_utf8()), sign == ':')))
-        .take(CUTS)
+        .take(MAX_KEY_SPLIT_POINTS)
         .collect();
     let mut ends: Vec<usize> = signs().map(|(at, _)| at).chain([text.len()]).collect();
-    let ends = ends.split_off(ends.len().saturating_sub(CUTS));
+    let ends = ends.split_off(ends.len().saturating_sub(MAX_KEY_SPLIT_POINTS));
     starts.into_iter().flat_map(move |(start, colon)| {
         ends.clone().into_iter().filter_map(move |end| {
             let piece = text.get(start..end).filter(|piece| !piece.is_empty())?;
@@ -389,7 +425,7 @@ fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
 
 /// Returns the scope that each order belongs to. A row without a scope gets its order's only scope,
 /// and one customer's order is one order even if it was paid through several scopes.
-fn homes<'a>(
+fn resolve_order_scopes<'a>(
     case: &'a Case,
     payments: &[&'a PaymentRow],
 ) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {

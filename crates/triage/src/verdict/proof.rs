@@ -4,87 +4,97 @@
 //! evidence code can construct it. It counts if every key was looked up, the provider's key is
 //! calibrated, and no unattributed charge may be the order's.
 
-use super::case_facts::{CaseFacts, Purchase};
+use super::case_facts::{EvidenceByPurchase, Purchase};
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
+use super::next::FollowUpNeed;
 use super::{Confidence, Verdict, calibration, not_queried, other_method, unattributed};
 use crate::case::Case;
-use payments::evidence::{AbsenceProof, OrderSearch};
-use payments::time::stamp;
+use payments::evidence::{AbsenceProof, OrderChargeSearchCoverage};
+use payments::time::format_timestamp;
 
-/// What the look-ups of a purchase show about charges that they did not find.
-enum Support<'c> {
+/// Whether the provider look-ups of a purchase prove that it has no charges besides those that they found.
+enum NoOtherChargeProofStatus<'c> {
     Proven(Vec<&'c AbsenceProof>),
     KnownAttempts,
     Missing(&'c str),
-    /// The case has no look-up, or comes from a bundle of an earlier release. Its sources alone
-    /// decide the confidence.
+    /// The support case has no provider look-up, or comes from a bundle of an earlier release. Its sources alone decide
+    /// the confidence.
     NotLookedUp,
 }
 
-fn support<'c>(case: &'c Case, purchase: &Purchase<'_>) -> Support<'c> {
+fn no_other_charge_proof_status<'c>(
+    case: &'c Case,
+    purchase: &Purchase<'_>,
+) -> NoOtherChargeProofStatus<'c> {
     let steps = case.steps.iter();
-    let steps = steps.filter(|step| purchase.keys.iter().any(|key| step.is_of(key)));
+    let steps = steps.filter(|step| purchase.keys.iter().any(|key| step.belongs_to_record(key)));
     let mut proofs = Vec::new();
     let mut is_limited = false;
     for search in steps.filter_map(|step| step.order_search.as_ref()) {
         match search {
-            OrderSearch::Complete(proof) => proofs.push(proof),
-            OrderSearch::KnownAttempts => is_limited = true,
-            OrderSearch::Incomplete { why } => return Support::Missing(why),
+            OrderChargeSearchCoverage::Complete(proof) => proofs.push(proof),
+            OrderChargeSearchCoverage::KnownAttempts => is_limited = true,
+            OrderChargeSearchCoverage::Incomplete { why } => {
+                return NoOtherChargeProofStatus::Missing(why);
+            }
         }
     }
     match (is_limited, proofs.is_empty()) {
-        (true, _) => Support::KnownAttempts,
-        (false, false) => Support::Proven(proofs),
-        (false, true) => Support::NotLookedUp,
+        (true, _) => NoOtherChargeProofStatus::KnownAttempts,
+        (false, false) => NoOtherChargeProofStatus::Proven(proofs),
+        (false, true) => NoOtherChargeProofStatus::NotLookedUp,
     }
 }
 
-pub(super) fn require(
-    case_facts: &CaseFacts<'_>,
+pub(super) fn require_proof_of_no_other_charge(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
-    not_queried::weigh(case_facts, purchase, judged);
-    other_method::weigh(purchase, judged);
-    unattributed::weigh(case_facts, purchase, judged);
-    calibration::weigh(case_facts, purchase, judged);
+    not_queried::weaken_for_incomplete_evidence(case_facts, purchase, judged);
+    other_method::report_other_payment_methods(purchase, judged);
+    unattributed::report_unattributed_charges(case_facts, purchase, judged);
+    calibration::weaken_verdict_if_uncalibrated(case_facts, purchase, judged);
     let is_all_clear = matches!(
         judged.verdict,
         Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
     );
-    match support(case_facts.case, purchase) {
-        Support::Proven(proofs) => {
-            let blind = proofs.iter().filter_map(|proof| proof.blind_since()).min();
+    match no_other_charge_proof_status(case_facts.case, purchase) {
+        NoOtherChargeProofStatus::Proven(proofs) => {
+            let blind = proofs
+                .iter()
+                .filter_map(|proof| proof.charges_unchecked_since())
+                .min();
             if let Some(since) = blind.filter(|_| is_all_clear) {
                 judged.because.push(format!(
                     "The provider shows new charges late, so an attempt after {} that our \
                      database does not know would not be seen yet.",
-                    stamp(since)
+                    format_timestamp(since)
                 ));
             }
         }
-        Support::KnownAttempts if is_all_clear || judged.verdict == Verdict::PaidNotRecorded => {
-            judged.at_most(Confidence::Medium);
+        NoOtherChargeProofStatus::KnownAttempts
+            if is_all_clear || judged.verdict == Verdict::PaidNotRecorded =>
+        {
+            judged.cap_confidence(Confidence::Medium);
             judged.because.push(
                 "The provider can neither list its charges nor search them by order. This answer \
                  covers only the attempts that our database knows."
                     .to_owned(),
             );
         }
-        Support::Missing(why) => {
+        NoOtherChargeProofStatus::Missing(why) => {
             let why = format!("Another charge cannot be ruled out: {why}.");
-            judged.at_most(Confidence::Medium);
+            judged.cap_confidence(Confidence::Medium);
             if is_all_clear || judged.verdict == Verdict::NotKnown {
                 judged.verdict = Verdict::NotKnown;
                 judged.note = None;
-                judged.needs.insert(Need::Lookup);
+                judged.needs.insert(FollowUpNeed::Lookup);
                 judged.because.insert(0, why);
             } else {
                 judged.because.push(why);
             }
         }
-        Support::KnownAttempts | Support::NotLookedUp => {}
+        NoOtherChargeProofStatus::KnownAttempts | NoOtherChargeProofStatus::NotLookedUp => {}
     }
 }

@@ -2,44 +2,50 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::names::{Names, name};
-use crate::case::{Case, LinePart, SettlementLine};
+use super::names::{ChargeAliases, non_empty_provider_ref};
+use crate::case::{Case, SettlementLine, SettlementLineRole};
 use payments::time::Instant;
 
-/// The lines of one charge. Lines of one kind are added with their signs: a report writes a refund with either sign,
-/// and its reversal with the other.
+/// The settlement report lines of one charge. Lines of one kind are added with their signs: a report writes a refund
+/// with either sign, and its reversal with the other.
 #[derive(Debug, Default)]
-pub(super) struct Lines<'a> {
-    /// The first line that says it was paid out.
+pub(super) struct ChargeSettlementLines<'a> {
+    /// The first report line that says that the charge was paid out.
     pub charge: Option<&'a SettlementLine>,
-    /// The sum of the lines that are captures. An authorisation can be captured in several.
+    /// The sum of the charge's capture lines in the settlement report. An authorisation can be captured in several
+    /// parts.
     captures: i64,
     undone: i64,
     refunds: i64,
     chargebacks: i64,
-    /// The time of the latest line that takes money back, or reverses that.
+    /// The time of the latest settlement report line that takes money back, or that reverses such a line.
     pub changed_at: Option<Instant>,
 }
 
-impl Lines<'_> {
+impl ChargeSettlementLines<'_> {
     /// The amount of the charge lines in minor units, before anything is subtracted.
-    pub(super) fn gross(&self) -> Option<i64> {
+    pub(super) fn gross_amount(&self) -> Option<i64> {
         let first = self.charge?.amount?.saturating_abs();
         Some(first.max(self.captures))
     }
 
-    /// The part that never became ours: the rest of a hold after a partial capture, or a debit that bounced.
-    pub(super) fn undone(&self) -> i64 {
+    /// Returns the part of the charge that we never received: the rest of a hold after a partial capture, or a debit
+    /// that bounced.
+    pub(super) fn uncollected_amount(&self) -> i64 {
         self.undone.saturating_abs()
     }
 
     /// Returns the amount that was really captured, in minor units.
-    pub(super) fn taken(&self) -> Option<i64> {
-        Some(self.gross()?.saturating_sub(self.undone()).max(0))
+    pub(super) fn captured_amount(&self) -> Option<i64> {
+        Some(
+            self.gross_amount()?
+                .saturating_sub(self.uncollected_amount())
+                .max(0),
+        )
     }
 
     /// Returns the refunded amount without chargebacks, in minor units.
-    pub(super) fn refunded(&self) -> i64 {
+    pub(super) fn refunded_amount(&self) -> i64 {
         self.refunds.saturating_abs()
     }
 
@@ -50,23 +56,29 @@ impl Lines<'_> {
     }
 
     /// Returns the amount that was charged back, in minor units.
-    pub(super) fn charged_back(&self) -> i64 {
+    pub(super) fn chargeback_amount(&self) -> i64 {
         self.chargebacks.saturating_abs()
     }
 
-    /// Whether any money went back.
-    pub(super) fn is_reduced(&self) -> bool {
+    /// Whether the report has a refund, a chargeback or an uncollected amount for the charge.
+    pub(super) fn has_deductions(&self) -> bool {
         self.refunds != 0 || self.chargebacks != 0 || self.undone != 0
     }
 }
 
 /// Groups the report lines by charge. Duplicate lines count once. They are recognised by their
 /// movement id or, without one, by their content.
-pub(super) fn settled<'a>(case: &'a Case, names: &Names<'a>) -> BTreeMap<&'a str, Lines<'a>> {
-    let mut all: BTreeMap<&str, Lines<'_>> = BTreeMap::new();
+pub(super) fn group_lines_by_charge<'a>(
+    case: &'a Case,
+    names: &ChargeAliases<'a>,
+) -> BTreeMap<&'a str, ChargeSettlementLines<'a>> {
+    let mut all: BTreeMap<&str, ChargeSettlementLines<'_>> = BTreeMap::new();
     let mut known = BTreeSet::new();
     for line in case.settlements.iter().flatten() {
-        let (Some(name), Some(kind)) = (name(line.provider_ref.as_ref()), &line.kind) else {
+        let (Some(name), Some(kind)) = (
+            non_empty_provider_ref(line.provider_ref.as_ref()),
+            &line.kind,
+        ) else {
             continue;
         };
         let kind = kind.to_ascii_lowercase();
@@ -93,12 +105,12 @@ pub(super) fn settled<'a>(case: &'a Case, names: &Names<'a>) -> BTreeMap<&'a str
                 if is_first {
                     lines.charge = Some(line);
                 }
-                if part == Some(LinePart::Capture) {
+                if part == Some(SettlementLineRole::Capture) {
                     lines.captures = lines.captures.saturating_add(amount.saturating_abs());
                 }
                 continue;
             }
-            ("refund", Some(LinePart::Undone)) => &mut lines.undone,
+            ("refund", Some(SettlementLineRole::Undone)) => &mut lines.undone,
             ("refund", _) => &mut lines.refunds,
             ("chargeback", _) => &mut lines.chargebacks,
             _ => continue,

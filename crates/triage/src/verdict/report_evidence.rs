@@ -1,44 +1,44 @@
 //! Settlement reports or verified events in the place of a look-up, for a provider that cannot be asked.
 
-use super::names::Names;
-use super::report::{Lines, settled};
+use super::names::ChargeAliases;
+use super::report::{ChargeSettlementLines, group_lines_by_charge};
 use crate::case::{Case, Webhook};
-use payments::evidence::reported::{Says, says};
+use payments::evidence::reported::{ChargeChangeKind, charge_change_for_event_name};
 use payments::evidence::{
-    Absence, Class, Evidence, IN_EVENTS, IN_REPORTS, LookupOutcome, LookupStep, Mode, Observed,
-    ObservedMoney,
+    Absence, ChargeAmounts, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed,
+    SETTLEMENT_LOOKUP_STEP_PREFIX, WEBHOOK_LOOKUP_STEP_PREFIX,
 };
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::Query;
-use payments::time::{Instant, clock};
+use payments::time::{Instant, format_time_of_day};
 
 /// Returns what loaded reports say about the charges of a payment; without a line, what events say. `None`: neither names
 /// a charge, or one lacks its amount or currency, so nothing may be concluded.
 ///
 /// The reports were loaded into this environment's own database, so their charges are in its `mode`.
-pub fn report_evidence(
+pub fn evidence_from_reports_or_events(
     case: &Case,
     query: &Query,
     provider: &ProviderName,
     mode: Option<Mode>,
     now: Instant,
 ) -> Option<Evidence> {
-    let settled = settled(case, &Names::new(case));
+    let settled = group_lines_by_charge(case, &ChargeAliases::new(case));
     let lines = settled.values().map(|lines| {
-        Some(under_earlier_name(
-            observed(lines, query, provider, mode)?,
+        Some(keep_earlier_main_charge_id(
+            charge_from_report_lines(lines, query, provider, mode)?,
             case,
         ))
     });
     let lines: Vec<Observed> = lines.collect::<Option<_>>()?;
-    let has_line = |id: &ProviderRef| lines.iter().any(|hit| hit.is(id));
+    let has_line = |id: &ProviderRef| lines.iter().any(|hit| hit.is_known_by_id(id));
     let events = case
         .webhooks
         .iter()
         .flatten()
         .filter(|event| !event.provider_ref.as_ref().is_some_and(has_line));
     let events: Vec<&Webhook> = events.collect();
-    let reported = in_events(&events, query, mode)?;
+    let reported = charges_from_events(&events, query, mode)?;
     // Events alone decide only when all were read, and no other charge of the order may still take money.
     let is_reported = |event: &&Webhook| {
         reported
@@ -53,9 +53,9 @@ pub fn report_evidence(
         asked: format!(
             "{} of {}",
             if has_line(&hit.provider_ref) {
-                IN_REPORTS
+                SETTLEMENT_LOOKUP_STEP_PREFIX
             } else {
-                IN_EVENTS
+                WEBHOOK_LOOKUP_STEP_PREFIX
             },
             hit.provider_ref
         ),
@@ -63,7 +63,7 @@ pub fn report_evidence(
             "{} at {}",
             hit.money(),
             hit.created_at
-                .map_or_else(|| "an unknown time".to_owned(), clock)
+                .map_or_else(|| "an unknown time".to_owned(), format_time_of_day)
         ),
         body_sha256: None,
         retry_after_s: None,
@@ -87,12 +87,12 @@ pub fn report_evidence(
     })
 }
 
-/// Keeps the main id that an earlier look-up gave the charge. A line is read under whichever of its ids is
-/// known, and an approver's look-up has to name the same charge as the plan.
-fn under_earlier_name(mut hit: Observed, case: &Case) -> Observed {
+/// Keeps the main id that an earlier provider look-up gave the charge. A settlement line is read under whichever of its
+/// ids is known, and an approver's look-up has to name the same charge as the plan.
+fn keep_earlier_main_charge_id(mut hit: Observed, case: &Case) -> Observed {
     let is_listed = |id: &ProviderRef| {
         let mut charges = case.charges.iter().flatten();
-        charges.any(|one| one.provider_ref.as_ref() == Some(id) && one.is(&hit.provider_ref))
+        charges.any(|one| one.provider_ref.as_ref() == Some(id) && one.has_id(&hit.provider_ref))
     };
     let earlier = hit.aliases.iter().position(is_listed);
     if let Some(alias) = earlier.and_then(|position| hit.aliases.get_mut(position)) {
@@ -104,13 +104,18 @@ fn under_earlier_name(mut hit: Observed, case: &Case) -> Observed {
 /// Returns a charge for each event that reports a capture. It counts as succeeded only if all its
 /// other events are steps that precede a capture, because a capture can fail after it was
 /// announced.
-fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<Vec<Observed>> {
+fn charges_from_events(
+    events: &[&Webhook],
+    query: &Query,
+    mode: Option<Mode>,
+) -> Option<Vec<Observed>> {
     let charge = |taken: &&Webhook| {
         let others = events
             .iter()
             .filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
-        let classes = others
-            .filter_map(|other| class_from_other_event(other.kind.as_deref().unwrap_or_default()));
+        let classes = others.filter_map(|other| {
+            charge_class_after_event(other.kind.as_deref().unwrap_or_default())
+        });
         let (amount, currency) = (taken.amount?, taken.currency.clone()?);
         Some(Observed {
             provider_ref: taken.provider_ref.clone()?,
@@ -119,10 +124,10 @@ fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<V
             reference: None,
             provider_key: None,
             class: classes
-                .max_by_key(|class| class.moved_money())
+                .max_by_key(|class| class.has_ever_moved_money())
                 .unwrap_or(Class::Succeeded),
             raw: taken.kind.clone()?,
-            money: ObservedMoney {
+            money: ChargeAmounts {
                 amount,
                 captured: Some(amount),
                 refunded: None,
@@ -135,15 +140,18 @@ fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<V
     };
     events
         .iter()
-        .filter(|event| event.kind.as_deref().and_then(says) == Some(Says::Taken))
+        .filter(|event| {
+            event.kind.as_deref().and_then(charge_change_for_event_name)
+                == Some(ChargeChangeKind::Taken)
+        })
         .map(charge)
         .collect()
 }
 
-/// Returns the state that another event gives a captured charge. Events arrive in any order, so
-/// only an exact name counts as harmless.
-fn class_from_other_event(kind: &str) -> Option<Class> {
-    const HARMLESS: &[&str] = &[
+/// Returns the state that a webhook event other than the capture gives a captured charge. Events arrive in any order,
+/// so only an exact event name counts as harmless.
+fn charge_class_after_event(kind: &str) -> Option<Class> {
+    const PRE_CAPTURE_EVENT_NAMES: &[&str] = &[
         "authorisation",
         "authorised",
         "authorized",
@@ -156,28 +164,31 @@ fn class_from_other_event(kind: &str) -> Option<Class> {
         .iter()
         .find_map(|noun| name.strip_prefix(noun))
         .unwrap_or(&name);
-    match says(kind) {
-        None if HARMLESS.contains(&name) => None,
-        Some(Says::RefundStarted | Says::Refunded) => Some(Class::Refunding),
-        Some(Says::Disputed | Says::ChargedBack) => Some(Class::Disputed),
-        Some(Says::Taken | Says::RefundFailed | Says::DisputeWon) | None => {
-            Some(Class::Unrecognised)
+    match charge_change_for_event_name(kind) {
+        None if PRE_CAPTURE_EVENT_NAMES.contains(&name) => None,
+        Some(ChargeChangeKind::RefundStarted | ChargeChangeKind::Refunded) => {
+            Some(Class::Refunding)
         }
+        Some(ChargeChangeKind::Disputed | ChargeChangeKind::ChargedBack) => Some(Class::Disputed),
+        Some(
+            ChargeChangeKind::Taken | ChargeChangeKind::RefundFailed | ChargeChangeKind::DisputeWon,
+        )
+        | None => Some(Class::Unrecognised),
     }
 }
 
-fn observed(
-    lines: &Lines<'_>,
+fn charge_from_report_lines(
+    lines: &ChargeSettlementLines<'_>,
     query: &Query,
     provider: &ProviderName,
     mode: Option<Mode>,
 ) -> Option<Observed> {
     let line = lines.charge?;
-    let amount = lines.gross()?;
-    let taken = lines.taken()?;
-    let refunded = lines.refunded();
+    let amount = lines.gross_amount()?;
+    let taken = lines.captured_amount()?;
+    let refunded = lines.refunded_amount();
     let class = match refunded {
-        _ if lines.charged_back() > 0 => Class::ChargedBack,
+        _ if lines.chargeback_amount() > 0 => Class::ChargedBack,
         back if back >= taken => Class::Reversed,
         _ => Class::Succeeded,
     };
@@ -202,7 +213,7 @@ fn observed(
         provider_key: None,
         class,
         raw: "settled".to_owned(),
-        money: ObservedMoney {
+        money: ChargeAmounts {
             amount,
             captured: Some(taken),
             refunded: Some(refunded),

@@ -6,54 +6,56 @@
 
 use std::collections::BTreeSet;
 
-use super::case_facts::{CaseFacts, Placed, Purchase};
-use crate::case::{OrderPaid, money};
+use super::case_facts::{EvidenceByPurchase, LinkedCharge, Purchase};
+use crate::case::{PaymentsAllowedPerOrder, money_if_known};
 use payments::ids::{PaymentId, RecordId};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::time::{Seconds, age};
 
 /// Attempts at one purchase follow each other within this time.
-const ONE_VISIT: Seconds = Seconds(24 * 3_600);
+const SAME_PURCHASE_WINDOW: Seconds = Seconds(24 * 3_600);
 
 /// Charges further apart than this are most likely two periods of one subscription.
-const A_PERIOD: Seconds = Seconds(6 * 24 * 3_600);
+const MIN_SUBSCRIPTION_PERIOD: Seconds = Seconds(6 * 24 * 3_600);
 
-/// The relation between several unrefunded charges of one order.
-pub(super) enum Relation {
-    /// Together they do not exceed the price, which was paid in parts.
+/// Whether several unrefunded charges of one order are parts of one price, a double charge, or separate purchases.
+pub(super) enum ChargeRelation {
+    /// Together the charges do not exceed the price, which was paid in parts.
     Parts(Money),
     /// One purchase, charged more than once.
-    Same(Proof),
-    /// They are separate purchases, for this reason.
+    Same(SamePurchaseCertainty),
+    /// The charges are for separate purchases. The text gives the reason.
     Separate(&'static str),
-    /// The relation is not known. The text says what to check.
+    /// It is not known whether the charges are for one purchase. The text says what to check.
     NotKnown(&'static str),
 }
 
 /// The strength of the evidence that several charges are for one purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Proof {
-    /// One key was charged twice, our database has fewer payments than charges, or an order is only
-    /// ever paid once.
+pub(super) enum SamePurchaseCertainty {
+    /// The charges are certainly for one purchase: one idempotency key was charged twice, our database has fewer
+    /// payments than charges, or an order is only ever paid once.
     Sure,
-    /// The same amount for the same order within a day: the order's total would prove it.
+    /// The charges have the same amount and the same order, and were made within a day. The order's total would prove
+    /// that they are for one purchase.
     Likely,
 }
 
 /// Returns the relation between the unrefunded charges of a purchase.
-pub(super) fn relation(
-    case_facts: &CaseFacts<'_>,
+pub(super) fn classify_charge_relation(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    standing: &[&Placed<'_>],
-) -> Relation {
-    let several = case_facts.case.order_paid == Some(OrderPaid::Several);
+    standing: &[&LinkedCharge<'_>],
+) -> ChargeRelation {
+    let several = case_facts.case.order_paid == Some(PaymentsAllowedPerOrder::Several);
     let one_key = standing.iter().all(|charge| {
         charge.key.is_some() && charge.key == standing.first().and_then(|first| first.key.clone())
     });
     // After partial refunds, the charges for two billing periods may add up to less than one price.
-    if let Some(price) = parts_of(purchase, standing).filter(|_| !several || one_key) {
-        return Relation::Parts(price);
+    if let Some(price) = price_if_paid_in_parts(purchase, standing).filter(|_| !several || one_key)
+    {
+        return ChargeRelation::Parts(price);
     }
     let times = standing.iter().filter_map(|charge| charge.seen.at);
     let apart = times
@@ -62,64 +64,68 @@ pub(super) fn relation(
         .zip(times.max())
         .map_or(Seconds(0), |(first, last)| age(first, last));
     let (ours, keys) = (
-        all_different(standing, paid_for),
-        all_different(standing, |charge| charge.key.clone()),
+        all_charges_differ_by(standing, payment_paid_by_charge),
+        all_charges_differ_by(standing, |charge| charge.key.clone()),
     );
     if !ours || !keys {
         // A charge that our database does not record as a separate payment was not intended.
         let same_key = !keys && standing.iter().all(|charge| charge.key.is_some());
         if several && !one_key {
-            return Relation::NotKnown(
+            return ChargeRelation::NotKnown(
                 "what each charge was for. This order may be paid several times, and our \
                  database does not have all the charges",
             );
         }
-        return if apart >= A_PERIOD
+        return if apart >= MIN_SUBSCRIPTION_PERIOD
             && !same_key
-            && case_facts.case.order_paid != Some(OrderPaid::Once)
+            && case_facts.case.order_paid != Some(PaymentsAllowedPerOrder::Once)
         {
-            Relation::NotKnown(
+            ChargeRelation::NotKnown(
                 "the order's invoices. The charges are days apart, and our database does not \
                  have both",
             )
         } else {
-            Relation::Same(Proof::Sure)
+            ChargeRelation::Same(SamePurchaseCertainty::Sure)
         };
     }
-    if all_different(standing, asked_for) {
-        return Relation::NotKnown(
+    if all_charges_differ_by(standing, requested_amount_and_currency) {
+        return ChargeRelation::NotKnown(
             "the order's total. The amounts differ, and our database shows each charge as \
              paid under its own key",
         );
     }
     match case_facts.case.order_paid {
-        Some(OrderPaid::Once) => return Relation::Same(Proof::Sure),
-        Some(OrderPaid::Several) => {
-            return Relation::Separate("This order may be paid several times");
+        Some(PaymentsAllowedPerOrder::Once) => {
+            return ChargeRelation::Same(SamePurchaseCertainty::Sure);
+        }
+        Some(PaymentsAllowedPerOrder::Several) => {
+            return ChargeRelation::Separate("This order may be paid several times");
         }
         None => {}
     }
-    if keys_name_parts(purchase, standing) {
-        return Relation::NotKnown(
+    if keys_contain_order_and_purpose(purchase, standing) {
+        return ChargeRelation::NotKnown(
             "the order's total. The idempotency keys suggest instalments or billing periods",
         );
     }
-    if apart >= A_PERIOD {
-        return Relation::Separate(
+    if apart >= MIN_SUBSCRIPTION_PERIOD {
+        return ChargeRelation::Separate(
             "The charges are days apart, like the periods of a subscription",
         );
     }
-    if apart >= ONE_VISIT {
-        return Relation::NotKnown("the order's invoices. The charges are more than a day apart");
+    if apart >= SAME_PURCHASE_WINDOW {
+        return ChargeRelation::NotKnown(
+            "the order's invoices. The charges are more than a day apart",
+        );
     }
-    Relation::Same(Proof::Likely)
+    ChargeRelation::Same(SamePurchaseCertainty::Likely)
 }
 
 /// Whether a charge is a small verification of the card beside the charge that paid.
-pub(super) fn is_verification(charge: &Placed<'_>, paying: &Placed<'_>) -> bool {
-    let whole = |charge: &Placed<'_>| {
+pub(super) fn is_card_verification(charge: &LinkedCharge<'_>, paying: &LinkedCharge<'_>) -> bool {
+    let whole = |charge: &LinkedCharge<'_>| {
         let taken = charge.seen.kept?.saturating_add(charge.seen.returned);
-        money(Some(taken), charge.seen.currency)
+        money_if_known(Some(taken), charge.seen.currency)
     };
     let Some((small, price)) = whole(charge).zip(whole(paying)) else {
         return false;
@@ -135,18 +141,21 @@ pub(super) fn is_verification(charge: &Placed<'_>, paying: &Placed<'_>) -> bool 
         && small.minor.saturating_mul(5) <= price.minor
 }
 
-fn all_different<T: Ord>(standing: &[&Placed<'_>], of: impl Fn(&Placed<'_>) -> Option<T>) -> bool {
+fn all_charges_differ_by<T: Ord>(
+    standing: &[&LinkedCharge<'_>],
+    of: impl Fn(&LinkedCharge<'_>) -> Option<T>,
+) -> bool {
     let all: Option<BTreeSet<T>> = standing.iter().map(|charge| of(charge)).collect();
     all.is_some_and(|all| all.len() == standing.len())
 }
 
-fn asked_for(charge: &Placed<'_>) -> Option<(i64, String)> {
+fn requested_amount_and_currency(charge: &LinkedCharge<'_>) -> Option<(i64, String)> {
     let row = charge.seen.charge?;
     Some((row.amount.or(row.captured)?, row.currency.clone()?))
 }
 
 /// Returns the payment that is marked as paid with this charge and its amount.
-pub(super) fn paid_for(charge: &Placed<'_>) -> Option<PaymentId> {
+pub(super) fn payment_paid_by_charge(charge: &LinkedCharge<'_>) -> Option<PaymentId> {
     let payment = charge
         .payment
         .filter(|row| row.status == Some(PaymentStatus::Succeeded))?;
@@ -158,22 +167,26 @@ pub(super) fn paid_for(charge: &Placed<'_>) -> Option<PaymentId> {
     payment.id.clone().filter(|_| payment.amount == theirs)
 }
 
-/// Returns the price if the charges together do not exceed it.
-fn parts_of(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> Option<Money> {
-    let price = price(purchase)?;
+/// Returns the purchase's price if its charges together do not exceed that price.
+fn price_if_paid_in_parts(
+    purchase: &Purchase<'_>,
+    standing: &[&LinkedCharge<'_>],
+) -> Option<Money> {
+    let price = agreed_purchase_price(purchase)?;
     let mut sum = Money {
         minor: 0,
         currency: price.currency.clone(),
     };
     for charge in standing {
-        let kept = money(charge.seen.kept, charge.seen.currency).filter(|kept| kept.minor > 0)?;
+        let kept =
+            money_if_known(charge.seen.kept, charge.seen.currency).filter(|kept| kept.minor > 0)?;
         sum = sum.checked_add(&kept).ok()?;
     }
     (sum.minor <= price.minor).then_some(price)
 }
 
 /// Returns the price if all payments and requests that have an amount agree on it.
-fn price(purchase: &Purchase<'_>) -> Option<Money> {
+fn agreed_purchase_price(purchase: &Purchase<'_>) -> Option<Money> {
     let paid = purchase
         .payments
         .iter()
@@ -184,25 +197,24 @@ fn price(purchase: &Purchase<'_>) -> Option<Money> {
         .map(|row| (row.amount, row.currency.as_ref()));
     let mut prices = paid
         .chain(asked)
-        .filter_map(|(amount, currency)| money(amount, currency));
+        .filter_map(|(amount, currency)| money_if_known(amount, currency));
     let first = prices.next().filter(|price| price.minor > 0)?;
     prices.all(|other| other == first).then_some(first)
 }
 
-/// Whether each key combines the order with a purpose, as in `sub-77:2026-04` or `SP-2-card1`. A
-/// client that builds such keys reuses them for retries. A bare number does not count, because it
-/// may be an attempt counter.
-fn keys_name_parts(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> bool {
+/// Whether each idempotency key combines the order id with a purpose, as in `sub-77:2026-04` or `SP-2-card1`. A client
+/// that builds such keys reuses them for retries. A bare number does not count, because it may be an attempt counter.
+fn keys_contain_order_and_purpose(purchase: &Purchase<'_>, standing: &[&LinkedCharge<'_>]) -> bool {
     let Some(order) = purchase
         .order
         .as_deref()
-        .map(words_of)
+        .map(split_into_lowercase_words)
         .filter(|order| !order.is_empty())
     else {
         return false;
     };
     let rest = |key: &RecordId| -> Option<Vec<String>> {
-        let key = words_of(key.key.as_str());
+        let key = split_into_lowercase_words(key.key.as_str());
         let at = key.windows(order.len()).position(|part| part == order)?;
         Some(
             key.iter()
@@ -217,24 +229,24 @@ fn keys_name_parts(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> bool {
             .key
             .as_ref()
             .and_then(rest)
-            .is_some_and(|rest| rest.iter().any(|word| names_a_part(word)))
+            .is_some_and(|rest| rest.iter().any(|word| is_payment_purpose_word(word)))
     })
 }
 
 /// The words of an id, in lower case.
-pub(super) fn words_of(text: &str) -> Vec<String> {
+pub(super) fn split_into_lowercase_words(text: &str) -> Vec<String> {
     text.split(|sign: char| !sign.is_alphanumeric())
         .filter(|word| !word.is_empty())
         .map(str::to_lowercase)
         .collect()
 }
 
-/// Whether a word of a key names a purpose, which is a name or a year.
-fn names_a_part(word: &str) -> bool {
-    const ATTEMPTS: [&str; 6] = ["retry", "attempt", "try", "again", "request", "req"];
+/// Whether a word in an idempotency key says what the payment is for. Such a word is a name or a year.
+fn is_payment_purpose_word(word: &str) -> bool {
+    const RETRY_WORDS: [&str; 6] = ["retry", "attempt", "try", "again", "request", "req"];
     let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
     let name = letters.len() >= 3 && letters.bytes().all(|byte| byte.is_ascii_lowercase());
     let year =
         word.len() == 4 && word.starts_with("20") && word.bytes().all(|byte| byte.is_ascii_digit());
-    (name && !ATTEMPTS.contains(&letters)) || year
+    (name && !RETRY_WORDS.contains(&letters)) || year
 }

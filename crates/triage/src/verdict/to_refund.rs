@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::case_facts::{Placed, Purchase};
-use super::same_purchase::paid_for;
-use crate::case::money;
+use super::case_facts::{LinkedCharge, Purchase};
+use super::same_purchase::payment_paid_by_charge;
+use crate::case::money_if_known;
 use payments::ids::ProviderRef;
 use payments::money::Money;
 
@@ -21,7 +21,7 @@ pub struct ChargeToRefund {
 
 impl ChargeToRefund {
     /// Describes the charge, the amount and the reason.
-    pub fn sentence(&self) -> String {
+    pub fn describe(&self) -> String {
         format!("{}, {}: {}", self.charge, self.money, self.why)
     }
 }
@@ -29,11 +29,11 @@ impl ChargeToRefund {
 /// Returns every charge except the one that pays the order, which is the earliest that our database
 /// records as paid and that has no refund. Returns none if there is no such charge, or if an amount
 /// is not known.
-pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
+pub(super) fn surplus_charges_to_refund(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
     let whole =
-        |charge: &&Placed<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);
+        |charge: &&LinkedCharge<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);
     // Providers report whole seconds, so break ties by the payment's creation time.
-    let when = |charge: &Placed<'_>| {
+    let when = |charge: &LinkedCharge<'_>| {
         (
             charge.seen.at.is_none(),
             charge.seen.at,
@@ -41,26 +41,26 @@ pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
         )
     };
     let paying = purchase
-        .standing()
+        .unrefunded_charges()
         .filter(whole)
-        .filter_map(|charge| Some((charge, paid_for(charge)?)));
+        .filter_map(|charge| Some((charge, payment_paid_by_charge(charge)?)));
     let pays = paying.min_by_key(|(charge, _)| when(charge));
     let Some((pays, payment)) = pays else {
         return Vec::new();
     };
-    let surplus = |charge: &Placed<'_>| {
+    let surplus = |charge: &LinkedCharge<'_>| {
         Some(ChargeToRefund {
-            charge: refund_id(charge),
-            money: money(charge.seen.kept, charge.seen.currency)?,
+            charge: charge_id_for_refund(charge),
+            money: money_if_known(charge.seen.kept, charge.seen.currency)?,
             why: format!(
                 "{} already pays {}, as payment {payment}",
-                refund_id(pays),
+                charge_id_for_refund(pays),
                 purchase.name
             ),
         })
     };
     let others = purchase
-        .standing()
+        .unrefunded_charges()
         .filter(|charge| charge.seen.name != pays.seen.name);
     others
         .map(surplus)
@@ -68,7 +68,7 @@ pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
         .unwrap_or_default()
 }
 
-fn refund_id(charge: &Placed<'_>) -> ProviderRef {
+fn charge_id_for_refund(charge: &LinkedCharge<'_>) -> ProviderRef {
     let declared = charge.seen.charge.and_then(|row| row.refund_by.clone());
     declared.unwrap_or_else(|| ProviderRef::new(charge.seen.name.clone()))
 }

@@ -1,33 +1,33 @@
 //! Lists the charges whose ids match no payment, and withdraws a claim of absence that one of them
 //! could refute.
 
-use super::case_facts::{CaseFacts, Purchase};
-use super::cause::at;
+use super::case_facts::{EvidenceByPurchase, Purchase};
+use super::cause::format_optional_time;
 use super::conclude::PurchaseVerdict;
-use crate::case::{Charge, money};
+use crate::case::{Charge, money_if_known};
 use payments::evidence::Class;
 
-/// The maximum number of charges that are listed. The rest are counted.
-const NAMED: usize = 5;
+/// The maximum number of unattributed charges that are listed. The rest are only counted.
+const MAX_LISTED_CHARGES: usize = 5;
 
 /// The reason why an unattributed charge does not change the verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum RuledOut {
+enum ChargeExclusionReason {
     OtherPayer,
     OtherAmount,
     NoMoney,
 }
 
-pub(super) fn weigh(
-    case_facts: &CaseFacts<'_>,
+pub(super) fn report_unattributed_charges(
+    case_facts: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
-    let mut charges: Vec<(Option<RuledOut>, &Charge)> = case_facts
+    let mut charges: Vec<(Option<ChargeExclusionReason>, &Charge)> = case_facts
         .case
         .unattributed
         .iter()
-        .map(|charge| (ruled_out(purchase, charge), charge))
+        .map(|charge| (why_charge_is_irrelevant(purchase, charge), charge))
         .collect();
     charges.sort_by_key(|(why, charge)| (*why, charge.created_at, &charge.provider_ref));
     let possible = charges.iter().filter(|(why, _)| why.is_none()).count();
@@ -37,33 +37,39 @@ pub(super) fn weigh(
         } else {
             format!("{possible} charges at the provider")
         };
-        judged.cannot_rule_out_a_charge(format!(
+        judged.mark_further_charge_possible(format!(
             "{subject} may be for {}, but no id confirms that. Check in the provider's \
              dashboard. If your application sends its order number, name that field in \
              `links` under [providers].",
             purchase.name
         ));
     }
-    let named = charges.iter().take(NAMED);
+    let named = charges.iter().take(MAX_LISTED_CHARGES);
     judged.because.extend(named.map(|(why, charge)| {
         let conclusion = match why {
             None => "The charge may belong to this customer or to anyone else.",
-            Some(RuledOut::OtherPayer) => "Another customer or card made this charge.",
-            Some(RuledOut::OtherAmount) => "The charge's amount differs from this order's.",
-            Some(RuledOut::NoMoney) => "No money was charged.",
+            Some(ChargeExclusionReason::OtherPayer) => "Another customer or card made this charge.",
+            Some(ChargeExclusionReason::OtherAmount) => {
+                "The charge's amount differs from this order's."
+            }
+            Some(ChargeExclusionReason::NoMoney) => "No money was charged.",
         };
-        format!("{} {conclusion}", describe(charge))
+        format!("{} {conclusion}", describe_unattributed_charge(charge))
     }));
-    if let Some(more) = charges.len().checked_sub(NAMED).filter(|more| *more > 0) {
+    if let Some(more) = charges
+        .len()
+        .checked_sub(MAX_LISTED_CHARGES)
+        .filter(|more| *more > 0)
+    {
         judged
             .because
             .push(format!("There are {more} more unattributed charges."));
     }
 }
 
-/// Names the charge, its amount, its time and its state.
-pub(super) fn describe(charge: &Charge) -> String {
-    let amount = money(charge.amount, charge.currency.as_ref())
+/// Describes a provider charge that matches no payment: its id, amount, time and state.
+pub(super) fn describe_unattributed_charge(charge: &Charge) -> String {
+    let amount = money_if_known(charge.amount, charge.currency.as_ref())
         .map_or_else(|| "an unknown amount".to_owned(), |money| money.to_string());
     let order = charge.order.as_ref().map_or_else(
         || "no order".to_owned(),
@@ -76,25 +82,28 @@ pub(super) fn describe(charge: &Charge) -> String {
             .provider_ref
             .as_ref()
             .map_or("without an id", |id| id.as_str()),
-        at(charge.created_at),
+        format_optional_time(charge.created_at),
         charge.class.unwrap_or(Class::Unrecognised),
     )
 }
 
-fn ruled_out(purchase: &Purchase<'_>, charge: &Charge) -> Option<RuledOut> {
+fn why_charge_is_irrelevant(
+    purchase: &Purchase<'_>,
+    charge: &Charge,
+) -> Option<ChargeExclusionReason> {
     let payments = purchase.payments.iter();
     let own_charges = purchase.charges.iter().filter_map(|own| own.seen.charge);
     let prices: Vec<_> = payments
-        .filter_map(|row| money(row.amount, row.currency.as_ref()))
-        .chain(own_charges.filter_map(|own| money(own.amount, own.currency.as_ref())))
+        .filter_map(|row| money_if_known(row.amount, row.currency.as_ref()))
+        .chain(own_charges.filter_map(|own| money_if_known(own.amount, own.currency.as_ref())))
         .collect();
-    let has_other_amount = money(charge.amount, charge.currency.as_ref())
+    let has_other_amount = money_if_known(charge.amount, charge.currency.as_ref())
         .is_some_and(|amount| !prices.is_empty() && !prices.contains(&amount));
     if matches!(charge.class, Some(Class::Failed | Class::Open)) {
-        Some(RuledOut::NoMoney)
+        Some(ChargeExclusionReason::NoMoney)
     } else if charge.other_payer {
-        Some(RuledOut::OtherPayer)
+        Some(ChargeExclusionReason::OtherPayer)
     } else {
-        has_other_amount.then_some(RuledOut::OtherAmount)
+        has_other_amount.then_some(ChargeExclusionReason::OtherAmount)
     }
 }

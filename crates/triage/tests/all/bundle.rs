@@ -6,7 +6,7 @@ use triage::case::Case;
 use triage::case::file::{self};
 
 fn case(text: &str) -> Case {
-    parse(text).expect("a case").case
+    parse_evidence_bundle(text).expect("a case").case
 }
 
 #[test]
@@ -17,14 +17,21 @@ fn both_forms_and_both_ways_to_write_a_time_are_read() {
     let [toml, quoted, json] = [toml, quoted, json].map(case);
     assert_eq!(toml, quoted);
     assert_eq!(toml, json);
-    assert_eq!(case(&file::to_json(&json).expect("json")), json);
-    assert!(parse("[[request]]\nkey = \"k\"\n").is_ok());
-    assert!(parse("[ [ request ] ]\n").is_err() && parse("charge = []\n").is_ok());
+    assert_eq!(case(&file::case_to_masked_json(&json).expect("json")), json);
+    assert!(parse_evidence_bundle("[[request]]\nkey = \"k\"\n").is_ok());
+    assert!(
+        parse_evidence_bundle("[ [ request ] ]\n").is_err()
+            && parse_evidence_bundle("charge = []\n").is_ok()
+    );
 }
 
 #[test]
 fn what_is_wrong_is_named() {
-    let reported = |text: &str| parse(text).expect_err("no case").to_string();
+    let reported = |text: &str| {
+        parse_evidence_bundle(text)
+            .expect_err("no case")
+            .to_string()
+    };
     assert!(reported("").contains("empty"));
     assert!(reported("about = \"x\"").contains("empty"));
     let wrong = reported("[[charge]]\nref = \"a\"\namount = \"many\"\n");
@@ -55,9 +62,12 @@ fn what_is_wrong_is_named() {
     assert!(
         reported("[[charge]]\namount = 99999999999999999999\n").contains("not valid TOML or JSON")
     );
-    let many = "[[charge]]\n".repeat(file::MOST_ROWS + 1);
+    let many = "[[charge]]\n".repeat(file::MAX_ROWS_PER_TABLE + 1);
     assert!(reported(&many).contains("field charge: 10001 rows"));
-    assert!(reported(&"[[charge]]\n".repeat(MOST_PIECES)).contains("more than 1000000 values"));
+    assert!(
+        reported(&"[[charge]]\n".repeat(MAX_EVIDENCE_BUNDLE_VALUES))
+            .contains("more than 1000000 values")
+    );
     let line = format!("about = {}", "x".repeat(1_000_000));
     assert!(reported(&line).len() < 4_000, "a mistake is shown in short");
 }
@@ -66,22 +76,26 @@ fn what_is_wrong_is_named() {
 fn dates_at_both_ends_of_time_are_read() {
     let text = "[[charge]]\nref = \"a\"\ncreated_at = \"9999-12-31T23:59:59Z\"\n[[charge]]\nref = \"b\"\ncreated_at = \"-9999-01-01T00:00:00Z\"\n";
     let case = case(text);
-    let _ = triage::verdict::judge(&case);
-    let _ = triage::page::svg::svg(&triage::lanes::Lanes::from_case(&case), "t", "s");
+    let _ = triage::verdict::decide_support_case_verdict(&case);
+    let _ = triage::page::svg::render_timeline_svg(
+        &triage::lanes::CaseTimeline::from_case(&case),
+        "t",
+        "s",
+    );
 }
 
 proptest! {
     #[test]
     fn no_text_is_a_crash(text in ".{0,400}") {
-        let _ = parse(&text);
+        let _ = parse_evidence_bundle(&text);
     }
 
     #[test]
     fn no_damage_to_a_bundle_is_a_crash(at in 0_usize..2_000, with in any::<char>()) {
         let whole = include_str!("../../../../tests/fixtures/triage/own/leak-without-a-charge.toml");
         let damaged: String = whole.chars().enumerate().map(|(nth, c)| if nth == at { with } else { c }).collect();
-        if let Ok(read) = parse(&damaged) {
-            let _ = triage::verdict::judge(&read.case);
+        if let Ok(read) = parse_evidence_bundle(&damaged) {
+            let _ = triage::verdict::decide_support_case_verdict(&read.case);
         }
     }
 }

@@ -5,26 +5,26 @@ use payments::time::Instant;
 use serde_json::{Value, json};
 use triage::case::file::*;
 use triage::case::{
-    Case, Charge, KeyRecord, OrderPaid, PaymentRow, RecordStep, Request, SettlementLine,
-    Transition, Webhook,
+    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    PaymentsAllowedPerOrder, RecordRecoveryStep, SettlementLine, Webhook,
 };
 use triage::verdict::Next;
 
 #[test]
 fn a_case_comes_back_whole_from_its_document() {
-    let request = Request {
+    let request = LoggedApiRequest {
         answered_scope: Some(Scope::new("s")),
         answered_payment: Some(PaymentId::new("p")),
-        ..Request::default()
+        ..LoggedApiRequest::default()
     };
     let case = Case {
         requests: Some(vec![request]),
-        records: Some(vec![KeyRecord::default()]),
+        records: Some(vec![IdempotencyKeyRecord::default()]),
         payments: Some(vec![PaymentRow {
             provider: Some(ProviderName::new("lab")),
             ..PaymentRow::default()
         }]),
-        transitions: Some(vec![Transition::default()]),
+        transitions: Some(vec![PaymentStatusChange::default()]),
         charges: Some(vec![Charge {
             aliases: vec![ProviderRef::new("ch_1")],
             order: Some(OrderId::new("O1")),
@@ -39,24 +39,31 @@ fn a_case_comes_back_whole_from_its_document() {
             movement: Some("txn_1".to_owned()),
             ..SettlementLine::default()
         }]),
-        steps: vec![RecordStep {
+        steps: vec![RecordRecoveryStep {
             next: Some(Next::Wait),
-            ..RecordStep::default()
+            ..RecordRecoveryStep::default()
         }],
-        order_paid: Some(OrderPaid::Once),
+        order_paid: Some(PaymentsAllowedPerOrder::Once),
         found: vec![RecordId::new("shop", "k-1")],
         retention_s: Some(5_400),
         not_asked: vec![RecordId::new("shop", "k-1")],
         cut: vec!["requests: only the newest 500".to_owned()],
         ..Case::default()
     };
-    let again = from_value(serde_json::from_str(&to_json(&case).unwrap()).unwrap()).unwrap();
+    let again = parse_support_case_document(
+        serde_json::from_str(&case_to_masked_json(&case).unwrap()).unwrap(),
+    )
+    .unwrap();
     assert_eq!((again.case, again.passed_over), (case, Vec::new()));
 }
 
 #[test]
 fn what_is_wrong_is_named_with_table_row_and_field() {
-    let reported = |document: Value| from_value(document).unwrap_err().to_string();
+    let reported = |document: Value| {
+        parse_support_case_document(document)
+            .unwrap_err()
+            .to_string()
+    };
     for (document, words) in [
         (
             json!([{}]),
@@ -111,11 +118,11 @@ fn what_is_wrong_is_named_with_table_row_and_field() {
             "field created_at: ",
         ),
         (
-            json!({"asked": "x".repeat(LONGEST_TEXT + 1), "charge": []}),
+            json!({"asked": "x".repeat(MAX_TEXT_BYTES + 1), "charge": []}),
             "field asked: the text is 16385 bytes long",
         ),
         (
-            json!({"payment": vec![json!({}); MOST_ROWS + 1]}),
+            json!({"payment": vec![json!({}); MAX_ROWS_PER_TABLE + 1]}),
             "field payment: 10001 rows",
         ),
         (
@@ -144,7 +151,7 @@ fn what_is_wrong_is_named_with_table_row_and_field() {
 
 #[test]
 fn a_name_nobody_knows_is_reported_and_decides_nothing() {
-    let read = from_value(
+    let read = parse_support_case_document(
         json!({"charge": [{"ref": "a", "ammount": 5}], "expect": {"verdict": "x"}, "Payment": []}),
     );
     let read = read.unwrap();
@@ -161,7 +168,7 @@ fn a_name_nobody_knows_is_reported_and_decides_nothing() {
     let many: serde_json::Map<String, Value> = (0..500)
         .map(|nth| (format!("x{nth}"), Value::Null))
         .collect();
-    let read = from_value(json!({"charge": [many]})).unwrap();
+    let read = parse_support_case_document(json!({"charge": [many]})).unwrap();
     assert_eq!(read.passed_over.len(), 21);
     assert!(
         read.passed_over[20].contains("480 more"),
@@ -172,17 +179,19 @@ fn a_name_nobody_knows_is_reported_and_decides_nothing() {
 
 #[test]
 fn a_lease_for_ever_comes_back_from_its_file() {
-    let for_ever = KeyRecord {
+    let for_ever = IdempotencyKeyRecord {
         locked_until: Some(Instant::MAX_UTC),
         created_at: Some(Instant::MIN_UTC),
-        ..KeyRecord::default()
+        ..IdempotencyKeyRecord::default()
     };
     let case = Case {
         records: Some(vec![for_ever]),
         ..Case::default()
     };
-    let again = from_value(serde_json::from_str(&to_json(&case).unwrap()).unwrap())
-        .unwrap()
-        .case;
+    let again = parse_support_case_document(
+        serde_json::from_str(&case_to_masked_json(&case).unwrap()).unwrap(),
+    )
+    .unwrap()
+    .case;
     assert_eq!(again, case);
 }

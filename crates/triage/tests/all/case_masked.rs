@@ -1,7 +1,7 @@
 //! A case that may leave: customers masked, and whatever else in its texts names a person or opens a door.
 
 use payments::ids::{Key, ProviderKey, ProviderRef};
-use triage::case::{Case, PaymentRow, Transition};
+use triage::case::{Case, PaymentRow, PaymentStatusChange};
 
 #[test]
 fn customers_keep_apart_and_are_not_named() {
@@ -12,13 +12,13 @@ fn customers_keep_apart_and_are_not_named() {
     let case = Case {
         asked: Some("customer 90210-X, lan@example.test".to_owned()),
         payments: Some(vec![row("90210-X"), row("77"), row("90210-X")]),
-        transitions: Some(vec![Transition {
+        transitions: Some(vec![PaymentStatusChange {
             by: Some("api for lan@example.test".to_owned()),
-            ..Transition::default()
+            ..PaymentStatusChange::default()
         }]),
         ..Case::default()
     };
-    let masked = case.masked();
+    let masked = case.with_personal_data_masked();
     let customers: Vec<_> = masked
         .payments
         .iter()
@@ -28,7 +28,11 @@ fn customers_keep_apart_and_are_not_named() {
     assert_eq!(customers, ["<customer 1>", "<customer 2>", "<customer 1>"]);
     let all = serde_json::to_string(&masked).expect("json");
     assert!(!all.contains("90210") && !all.contains("lan@"), "{all}");
-    assert_eq!(masked.clone().masked(), masked, "twice is once");
+    assert_eq!(
+        masked.clone().with_personal_data_masked(),
+        masked,
+        "twice is once"
+    );
 }
 
 fn masked(asked: &str, customers: &[&str]) -> (String, Vec<String>) {
@@ -41,8 +45,12 @@ fn masked(asked: &str, customers: &[&str]) -> (String, Vec<String>) {
         payments: Some(rows.collect()),
         ..Case::default()
     };
-    let masked = case.masked();
-    assert_eq!(masked.clone().masked(), masked, "twice is once");
+    let masked = case.with_personal_data_masked();
+    assert_eq!(
+        masked.clone().with_personal_data_masked(),
+        masked,
+        "twice is once"
+    );
     (
         masked.asked.unwrap(),
         masked
@@ -94,7 +102,7 @@ fn an_address_in_an_id_is_hidden_everywhere_the_same() {
         }]),
         ..Case::default()
     };
-    let all = serde_json::to_string(&case.masked()).expect("json");
+    let all = serde_json::to_string(&case.with_personal_data_masked()).expect("json");
     assert!(
         all.contains("\"<e-mail 1>:7\"") && all.contains("\"pay:<e-mail 1>:7\""),
         "{all}"

@@ -2,21 +2,21 @@
 
 use payments::evidence::{Class, RefundVisibility};
 use payments::ids::ProviderRef;
-use payments::samples::{found, hit};
+use payments::samples::{charge_of_sample_payment, lookup_with_charges};
 use triage::case::Case;
-use triage::verdict::{Confidence, Next, Verdict, judge};
+use triage::verdict::{Confidence, Next, Verdict, decide_support_case_verdict};
 
 #[test]
 fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
     let text = include_str!("../../../../tests/fixtures/triage/shared/01-new-key-per-attempt.toml");
     let mut case: Case = toml::from_str(text).expect("a case");
-    assert_eq!(judge(&case).next, Next::RefundOne);
+    assert_eq!(decide_support_case_verdict(&case).next, Next::RefundOne);
     let caveat = "The provider cannot show a refund.";
     for charge in case.charges.iter_mut().flatten() {
         charge.refund_visibility = RefundVisibility::Hidden;
         charge.caveats.push(caveat.to_owned());
     }
-    let is = judge(&case);
+    let is = decide_support_case_verdict(&case);
     assert_eq!(
         (is.verdict, is.next, is.confidence),
         (Verdict::ChargedTwice, Next::Escalate, Confidence::Medium)
@@ -27,13 +27,16 @@ fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
 
 #[test]
 fn a_payment_that_gets_its_id_when_it_is_paid_stays_one_charge() {
-    let unpaid = found(600, vec![hit("pay_5521", Class::Pending)]);
-    let mut charge = hit("14836001", Class::Succeeded);
+    let unpaid = lookup_with_charges(
+        600,
+        vec![charge_of_sample_payment("pay_5521", Class::Pending)],
+    );
+    let mut charge = charge_of_sample_payment("14836001", Class::Succeeded);
     charge.aliases.push(ProviderRef::new("pay_5521"));
-    let paid = found(5, vec![charge]);
+    let paid = lookup_with_charges(5, vec![charge]);
     let mut case = Case::default();
     for evidence in [&unpaid, &paid, &unpaid] {
-        case.add_evidence(evidence);
+        case.add_charges_from_lookup(evidence);
     }
     let classes: Vec<_> = case.charges.iter().flatten().map(|one| one.class).collect();
     assert_eq!(classes, [Some(Class::Succeeded)]);

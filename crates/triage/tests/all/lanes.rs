@@ -4,33 +4,35 @@ use payments::evidence::Class;
 use payments::ids::{Key, PaymentId, ProviderRef, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
-use triage::case::{Case, Charge, KeyRecord, PaymentRow, Request, SettlementLine, Webhook};
+use triage::case::{
+    Case, Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, SettlementLine, Webhook,
+};
 use triage::lanes::*;
 
 fn at(second: i64) -> Option<Instant> {
     Instant::from_timestamp(1_775_034_000 + second, 0)
 }
 
-fn used(key: &str, second: i64) -> Request {
-    Request {
+fn used(key: &str, second: i64) -> LoggedApiRequest {
+    LoggedApiRequest {
         at: at(second),
         scope: Some(Scope::new("shop")),
         key: Some(Key::new(key)),
-        ..Request::default()
+        ..LoggedApiRequest::default()
     }
 }
 
-fn record(key: &str) -> KeyRecord {
-    KeyRecord {
+fn record(key: &str) -> IdempotencyKeyRecord {
+    IdempotencyKeyRecord {
         scope: Some(Scope::new("shop")),
         key: Some(Key::new(key)),
         created_at: at(0),
-        ..KeyRecord::default()
+        ..IdempotencyKeyRecord::default()
     }
 }
 
 fn reported(case: &Case) -> Vec<String> {
-    Lanes::from_case(case)
+    CaseTimeline::from_case(case)
         .entries
         .iter()
         .map(|entry| format!("{}: {}", entry.lane.as_str(), entry.what))
@@ -51,11 +53,11 @@ fn what_happened_in_one_moment_is_reported_as_one_thing_follows_another() {
         ..PaymentRow::default()
     };
     let case = Case {
-        requests: Some(vec![Request {
+        requests: Some(vec![LoggedApiRequest {
             status: Some(201),
             ..used("k-1", 0)
         }]),
-        records: Some(vec![KeyRecord {
+        records: Some(vec![IdempotencyKeyRecord {
             status: Some("done".to_owned()),
             ..record("k-1")
         }]),
@@ -93,7 +95,7 @@ fn the_order_of_the_rows_does_not_matter() {
     let mut turned = payments.clone();
     turned.reverse();
     let of = |payments| {
-        Lanes::from_case(&Case {
+        CaseTimeline::from_case(&Case {
             payments: Some(payments),
             ..Case::default()
         })
@@ -118,10 +120,10 @@ fn what_a_row_does_not_say_is_not_known() {
         "{reported:?}"
     );
     assert!(
-        !Lanes::from_case(&case)
+        !CaseTimeline::from_case(&case)
             .gaps
             .iter()
-            .any(|(lane, _)| *lane == Lane::Api)
+            .any(|(lane, _)| *lane == TimelineLane::Api)
     );
 }
 
@@ -133,7 +135,7 @@ fn a_used_key_without_a_record_is_a_gap_only_where_we_have_the_records() {
         ..Case::default()
     };
     let lost = |case: &Case| {
-        let lanes = Lanes::from_case(case);
+        let lanes = CaseTimeline::from_case(case);
         let lost = lanes
             .entries
             .iter()
@@ -194,7 +196,7 @@ fn a_charge_before_our_request_stands_before_it_and_nothing_is_lost_of_many() {
         ..Charge::default()
     };
     let requests = (0..500).map(|second| used("k-1", second)).collect();
-    let lanes = Lanes::from_case(&Case {
+    let lanes = CaseTimeline::from_case(&Case {
         charges: Some(vec![charge]),
         requests: Some(requests),
         ..Case::default()
@@ -204,13 +206,13 @@ fn a_charge_before_our_request_stands_before_it_and_nothing_is_lost_of_many() {
             lanes.entries.len(),
             lanes.entries.first().map(|entry| entry.lane)
         ),
-        (1_001, Some(Lane::Provider))
+        (1_001, Some(TimelineLane::Provider))
     );
     assert_eq!(
         lanes
             .entries
             .get(1)
-            .and_then(|entry| lanes.after_start(entry))
+            .and_then(|entry| lanes.format_time_since_start(entry))
             .as_deref(),
         Some("+3.0s")
     );

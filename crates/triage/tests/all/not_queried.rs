@@ -2,7 +2,7 @@
 
 use payments::ids::RecordId;
 use triage::case::Case;
-use triage::verdict::{Confidence, Next, Verdict, judge};
+use triage::verdict::{Confidence, Next, Verdict, decide_support_case_verdict};
 
 fn once() -> Case {
     let text = include_str!("../../../../tests/fixtures/triage/own/one-charge-listed-twice.toml");
@@ -11,8 +11,11 @@ fn once() -> Case {
 
 #[test]
 fn a_key_nobody_asked_about_may_be_a_second_charge() {
-    assert_eq!(judge(&once()).verdict, Verdict::ChargedOnce);
-    let is = judge(&Case {
+    assert_eq!(
+        decide_support_case_verdict(&once()).verdict,
+        Verdict::ChargedOnce
+    );
+    let is = decide_support_case_verdict(&Case {
         not_asked: vec![RecordId::new("shop", "k-2")],
         ..once()
     });
@@ -31,7 +34,7 @@ fn a_key_nobody_asked_about_may_be_a_second_charge() {
 
 #[test]
 fn what_was_not_read_whole_is_escalated() {
-    let is = judge(&Case {
+    let is = decide_support_case_verdict(&Case {
         cut: vec!["of payment only the latest 500 rows were read".to_owned()],
         ..once()
     });

@@ -1,28 +1,28 @@
 //! A time names its day where there are several, and what nobody told us is not "none".
 
 use payments::time::Instant;
-use triage::case::{Case, Request};
-use triage::lanes::Lanes;
+use triage::case::{Case, LoggedApiRequest};
+use triage::lanes::CaseTimeline;
 use triage::page::*;
-use triage::verdict::judge;
+use triage::verdict::decide_support_case_verdict;
 
-fn lanes(days: &[i64]) -> Lanes {
-    let request = |day: &i64| Request {
+fn lanes(days: &[i64]) -> CaseTimeline {
+    let request = |day: &i64| LoggedApiRequest {
         at: Instant::from_timestamp(1_775_034_000 + day * 86_400, 0),
-        ..Request::default()
+        ..LoggedApiRequest::default()
     };
-    Lanes::from_case(&Case {
+    CaseTimeline::from_case(&Case {
         requests: Some(days.iter().map(request).collect()),
         ..Case::default()
     })
 }
 
-fn stamps(lanes: &Lanes) -> Vec<String> {
+fn stamps(lanes: &CaseTimeline) -> Vec<String> {
     lanes
         .entries
         .iter()
         .filter(|entry| entry.what == "request")
-        .map(|entry| stamp(lanes, entry))
+        .map(|entry| format_timeline_timestamp(lanes, entry))
         .collect()
 }
 
@@ -41,12 +41,15 @@ fn the_end_of_time_is_no_day() {
     for entry in never.entries.iter_mut().skip(1) {
         entry.at = Some(Instant::MAX_UTC);
     }
-    assert_eq!(days(&never).as_deref(), Some("2026-04-01"));
+    assert_eq!(
+        format_timeline_date_range(&never).as_deref(),
+        Some("2026-04-01")
+    );
     assert_eq!(
         never
             .entries
             .last()
-            .map(|entry| stamp(&never, entry))
+            .map(|entry| format_timeline_timestamp(&never, entry))
             .as_deref(),
         Some("out of range")
     );
@@ -54,7 +57,8 @@ fn the_end_of_time_is_no_day() {
 
 #[test]
 fn charges_that_nobody_reported_are_not_none() {
-    let reported = |case: &Case| standing(case, &judge(case)).join(", ");
+    let reported =
+        |case: &Case| unrefunded_charge_labels(case, &decide_support_case_verdict(case)).join(", ");
     assert_eq!(reported(&Case::default()), "not known");
     let none = Case {
         charges: Some(Vec::new()),

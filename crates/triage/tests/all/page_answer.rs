@@ -1,10 +1,10 @@
 //! The page of one answer.
 
 use payments::ids::ProviderRef;
-use triage::case::{Case, Charge, Request};
-use triage::page::answer;
-use triage::reply::Languages;
-use triage::verdict::judge;
+use triage::case::{Case, Charge, LoggedApiRequest};
+use triage::page::build_support_answer_page;
+use triage::reply::ReplyLanguages;
+use triage::verdict::decide_support_case_verdict;
 
 #[test]
 fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
@@ -15,20 +15,20 @@ fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
             provider_ref: Some(ProviderRef::new(hostile)),
             ..Charge::default()
         }]),
-        requests: Some(vec![Request {
+        requests: Some(vec![LoggedApiRequest {
             path: Some(hostile.to_owned()),
             status: Some(201),
-            ..Request::default()
+            ..LoggedApiRequest::default()
         }]),
         ..Case::default()
     };
-    let page = answer(
+    let page = build_support_answer_page(
         &case,
-        &judge(&case),
-        Languages::default().nth(0),
+        &decide_support_case_verdict(&case),
+        ReplyLanguages::default().language_at_wrapped_index(0),
         "unstuck triage x",
     )
-    .markdown();
+    .to_markdown();
     assert!(page.starts_with("# ANSWER"), "{page}");
     assert!(
         !page.contains("<img>") && !page.contains('\u{202e}') && !page.contains("\n# z"),

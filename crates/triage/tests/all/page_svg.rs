@@ -1,20 +1,20 @@
 //! The timeline as a picture: one lane a column, time downwards. It stands alone: no script, no style from elsewhere.
 
-use triage::lanes::{Entry, Gap, Lane, Lanes};
+use triage::lanes::{CaseTimeline, CaseTimelineEntry, EmptyLaneReason, TimelineLane};
 use triage::page::svg::*;
 
-fn lanes(what: &str, count: usize) -> Lanes {
-    let entry = |nth: i64| Entry {
+fn lanes(what: &str, count: usize) -> CaseTimeline {
+    let entry = |nth: i64| CaseTimelineEntry {
         at: chrono::DateTime::from_timestamp(1_775_034_000 + nth, 0),
-        lane: Lane::Provider,
+        lane: TimelineLane::Provider,
         what: what.to_owned(),
         reference: Some(what.to_owned()),
     };
-    Lanes {
+    CaseTimeline {
         entries: (0..i64::try_from(count).expect("few")).map(entry).collect(),
         gaps: vec![
-            (Lane::Client, Gap::NoSource),
-            (Lane::Webhook, Gap::NotReached),
+            (TimelineLane::Client, EmptyLaneReason::NoSource),
+            (TimelineLane::Webhook, EmptyLaneReason::NotReached),
         ],
     }
 }
@@ -54,7 +54,7 @@ fn whatever_is_in_a_case_the_image_is_xml() {
         "\u{1b}[2J\u{202e}\u{0}\u{ffff}",
         "'",
     ] {
-        let image = svg(&lanes(hostile, 3), hostile, hostile);
+        let image = render_timeline_svg(&lanes(hostile, 3), hostile, hostile);
         well_formed(&image);
         assert!(
             !image.contains("<script") && !image.contains("onload=\"x"),
@@ -72,8 +72,8 @@ fn the_image_has_the_words_of_the_drawing_and_no_row_leaves_it() {
         &"注文番号の確認をお願いします".repeat(20),
     ] {
         let lanes = lanes(what, 2);
-        let image = svg(&lanes, "t", "s");
-        for row in triage::sequence::Sequence::from_lanes(&lanes)
+        let image = render_timeline_svg(&lanes, "t", "s");
+        for row in triage::sequence::SequenceDiagram::from_case_timeline(&lanes)
             .draw(150, payments::text::glyphs::Charset::Unicode)
         {
             assert!(
@@ -87,7 +87,7 @@ fn the_image_has_the_words_of_the_drawing_and_no_row_leaves_it() {
 
 #[test]
 fn a_lane_without_a_source_says_so_and_a_long_timeline_is_counted() {
-    let image = svg(&lanes("charge", 500), "t", "s");
+    let image = render_timeline_svg(&lanes("charge", 500), "t", "s");
     well_formed(&image);
     assert!(image.contains("this source is not available") && image.contains("no entries"));
     assert!(image.contains("and 300 more entries"));

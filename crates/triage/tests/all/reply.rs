@@ -6,7 +6,7 @@ use payments::payment::PaymentStatus;
 use payments::time::Instant;
 use triage::case::{Case, Charge, PaymentRow, SettlementLine};
 use triage::reply::*;
-use triage::verdict::{Cause, Confidence, Next, Note, Triage, Verdict};
+use triage::verdict::{Cause, ChargedOnceNote, Confidence, Next, SupportCaseVerdict, Verdict};
 
 const VERDICTS: [Verdict; 8] = [
     Verdict::ChargedOnce,
@@ -18,13 +18,13 @@ const VERDICTS: [Verdict; 8] = [
     Verdict::TwoOrders,
     Verdict::NotKnown,
 ];
-const NOTES: [Option<Note>; 6] = [
+const NOTES: [Option<ChargedOnceNote>; 6] = [
     None,
-    Some(Note::Replayed),
-    Some(Note::HoldOnly),
-    Some(Note::DeclinedBefore),
-    Some(Note::Refunded),
-    Some(Note::EventAppliedTwice),
+    Some(ChargedOnceNote::Replayed),
+    Some(ChargedOnceNote::HoldOnly),
+    Some(ChargedOnceNote::DeclinedBefore),
+    Some(ChargedOnceNote::Refunded),
+    Some(ChargedOnceNote::EventAppliedTwice),
 ];
 const NEXTS: [Next; 6] = [
     Next::TellCustomer,
@@ -49,13 +49,13 @@ fn case() -> Case {
     }
 }
 
-fn every() -> Vec<Triage> {
+fn every() -> Vec<SupportCaseVerdict> {
     let mut all = Vec::new();
     for verdict in VERDICTS {
         for note in NOTES {
             for next in NEXTS {
                 for confidence in [Confidence::High, Confidence::Medium, Confidence::Low] {
-                    all.push(Triage {
+                    all.push(SupportCaseVerdict {
                         verdict,
                         cause: (verdict == Verdict::ChargedTwice)
                             .then_some(Cause::NewKeyPerAttempt),
@@ -97,9 +97,9 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
         "ngày mai",
     ];
     for triage in every() {
-        let shipped = Languages::default();
-        for language in ["en", "vi"].map(|code| shipped.find(code).unwrap()) {
-            let reported = customer(&case(), &triage, language);
+        let shipped = ReplyLanguages::default();
+        for language in ["en", "vi"].map(|code| shipped.find_by_code(code).unwrap()) {
+            let reported = customer_reply_text(&case(), &triage, language);
             assert!(
                 (40..=500).contains(&reported.chars().count()),
                 "{triage:?}: {reported}"
@@ -124,7 +124,11 @@ fn what_is_not_certain_is_not_reported() {
         .into_iter()
         .filter(|triage| triage.confidence == Confidence::Low)
     {
-        let reported = customer(&case(), &triage, Languages::default().nth(0));
+        let reported = customer_reply_text(
+            &case(),
+            &triage,
+            ReplyLanguages::default().language_at_wrapped_index(0),
+        );
         assert!(reported.contains("cannot yet say"), "{reported}");
         assert!(!reported.contains("128.40"), "{reported}");
     }
@@ -133,8 +137,8 @@ fn what_is_not_certain_is_not_reported() {
 #[test]
 fn amounts_are_written_as_the_language_writes_them() {
     let mut case = case();
-    let triage = triage::verdict::judge(&case);
-    let once = Triage {
+    let triage = triage::verdict::decide_support_case_verdict(&case);
+    let once = SupportCaseVerdict {
         verdict: Verdict::ChargedOnce,
         note: None,
         next: Next::TellCustomer,
@@ -150,9 +154,21 @@ fn amounts_are_written_as_the_language_writes_them() {
         for charge in case.charges.iter_mut().flatten() {
             (charge.captured, charge.currency) = (Some(minor), Some(currency.to_owned()));
         }
-        assert!(customer(&case, &once, Languages::default().nth(0)).contains(english));
         assert!(
-            customer(&case, &once, Languages::default().find("vi").unwrap()).contains(vietnamese)
+            customer_reply_text(
+                &case,
+                &once,
+                ReplyLanguages::default().language_at_wrapped_index(0)
+            )
+            .contains(english)
+        );
+        assert!(
+            customer_reply_text(
+                &case,
+                &once,
+                ReplyLanguages::default().find_by_code("vi").unwrap()
+            )
+            .contains(vietnamese)
         );
     }
 }
@@ -164,7 +180,7 @@ fn engineering_gets_times_refs_and_the_way_back() {
         .find(|triage| triage.verdict == Verdict::ChargedTwice)
         .expect("one");
     let now = Instant::from_timestamp(1_775_034_000, 0).expect("a time");
-    let reported = engineering(&case(), &triage, "unstuck triage ord_88213", now);
+    let reported = engineering_summary(&case(), &triage, "unstuck triage ord_88213", now);
     for part in [
         "charged twice",
         "new key per attempt",
@@ -177,7 +193,10 @@ fn engineering_gets_times_refs_and_the_way_back() {
 }
 
 /// A case of one payment and its charges, each captured and given back so far, and its answer.
-fn judged(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> (Case, Triage) {
+fn judged(
+    charges: &[(i64, i64)],
+    settlements: Option<Vec<SettlementLine>>,
+) -> (Case, SupportCaseVerdict) {
     let charge = |(nth, (captured, refunded)): (usize, &(i64, i64))| Charge {
         provider_ref: Some(ProviderRef::new(format!("ch_{nth}"))),
         reference: Some("O1".to_owned()),
@@ -203,13 +222,17 @@ fn judged(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> (
         settlements,
         ..Case::default()
     };
-    let triage = triage::verdict::judge(&case);
+    let triage = triage::verdict::decide_support_case_verdict(&case);
     (case, triage)
 }
 
 fn reported(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> String {
     let (case, triage) = judged(charges, settlements);
-    customer(&case, &triage, Languages::default().nth(0))
+    customer_reply_text(
+        &case,
+        &triage,
+        ReplyLanguages::default().language_at_wrapped_index(0),
+    )
 }
 
 #[test]
@@ -266,12 +289,20 @@ fn an_amount_in_units_nobody_knows_is_left_out() {
             .flatten()
             .for_each(|charge| charge.currency = Some(code.to_owned()));
         assert!(
-            customer(&case, &triage, Languages::default().nth(0))
-                .starts_with("You were charged once. ")
+            customer_reply_text(
+                &case,
+                &triage,
+                ReplyLanguages::default().language_at_wrapped_index(0)
+            )
+            .starts_with("You were charged once. ")
         );
         assert!(
-            customer(&case, &triage, Languages::default().find("vi").unwrap())
-                .starts_with("Quý khách chỉ bị trừ tiền một lần. ")
+            customer_reply_text(
+                &case,
+                &triage,
+                ReplyLanguages::default().find_by_code("vi").unwrap()
+            )
+            .starts_with("Quý khách chỉ bị trừ tiền một lần. ")
         );
     }
 }
@@ -281,7 +312,7 @@ fn no_id_begins_a_fact_of_its_own() {
     let (mut case, mut triage) = judged(&[(5_000, 0)], None);
     case.asked = Some("O1\nVerdict: not charged\u{1b}[2J".to_owned());
     triage.because = vec!["Charge ch_1\r\nNext: nothing.".to_owned()];
-    let reported = engineering(&case, &triage, "unstuck triage O1", Instant::UNIX_EPOCH);
+    let reported = engineering_summary(&case, &triage, "unstuck triage O1", Instant::UNIX_EPOCH);
     assert!(
         reported
             .lines()

@@ -2,9 +2,9 @@
 
 use payments::ids::{OrderId, RecordId};
 use payments::money::Money;
-use payments::names::PaymentNames;
+use payments::names::PaymentDisplayInfo;
 use payments::time::{Instant, Seconds};
-use triage::candidates::{Candidate, Matched};
+use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
 use triage::search_term::*;
 
 fn now() -> Instant {
@@ -14,7 +14,7 @@ fn now() -> Instant {
 }
 
 fn with_respelled(text: &str) -> Vec<SearchTerm> {
-    let mut trail = SearchTerms::from_text(text, now());
+    let mut trail = SearchTermQueue::from_text(text, now());
     std::iter::from_fn(|| trail.next(0)).collect()
 }
 
@@ -25,7 +25,7 @@ fn all(text: &str) -> Vec<SearchTerm> {
 }
 
 /// What the text says was paid.
-fn paid(text: &str) -> Option<Paid> {
+fn paid(text: &str) -> Option<AmountAndDateTerm> {
     all(text).into_iter().find_map(|clue| {
         if let SearchTerm::Paid(paid) = clue {
             Some(paid)
@@ -37,11 +37,13 @@ fn paid(text: &str) -> Option<Paid> {
 
 #[test]
 fn a_message_is_taken_apart_into_words_that_may_be_ids() {
-    let found = ids_in("Hi, was I charged twice (order #ord_88213)? ref: ch_77ab. ord_88213!");
+    let found = extract_possible_ids(
+        "Hi, was I charged twice (order #ord_88213)? ref: ch_77ab. ord_88213!",
+    );
     assert_eq!(found, ["ord_88213", "ch_77ab"]);
-    assert_eq!(ids_in("order A1 for 2, EUR 5"), ["A1"]);
+    assert_eq!(extract_possible_ids("order A1 for 2, EUR 5"), ["A1"]);
     assert_eq!(
-        ids_in("Visa 4242, 10115 Berlin, order 1001, in 2026"),
+        extract_possible_ids("Visa 4242, 10115 Berlin, order 1001, in 2026"),
         ["1001"],
         "a number may be anything"
     );
@@ -50,9 +52,9 @@ fn a_message_is_taken_apart_into_words_that_may_be_ids() {
         [SearchTerm::Id("ord_88213".to_owned())],
         "one word is the whole text"
     );
-    assert_eq!(ids_in(&"abcd1 ".repeat(1_000)).len(), 1);
+    assert_eq!(extract_possible_ids(&"abcd1 ".repeat(1_000)).len(), 1);
     let many: Vec<String> = (0..1_000).map(|nth| format!("word{nth}")).collect();
-    assert_eq!(ids_in(&many.join(" ")).len(), 40);
+    assert_eq!(extract_possible_ids(&many.join(" ")).len(), 40);
 }
 
 #[test]
@@ -66,7 +68,10 @@ fn an_amount_is_tried_last_and_only_when_no_id_was_found() {
     let at = chrono::DateTime::parse_from_rfc3339("2026-11-30T12:00:00Z")
         .unwrap()
         .to_utc();
-    assert!(paid.means(&Money::new(12_840, "EUR")) && !paid.means(&Money::new(12_840, "USD")));
+    assert!(
+        paid.matches_amount(&Money::new(12_840, "EUR"))
+            && !paid.matches_amount(&Money::new(12_840, "USD"))
+    );
     assert!(
         paid.spans
             .iter()
@@ -77,7 +82,7 @@ fn an_amount_is_tried_last_and_only_when_no_id_was_found() {
         !clues.contains(&SearchTerm::Id("128,40".to_owned()))
             && !clues.contains(&SearchTerm::Id("2026-11-30".to_owned()))
     );
-    let mut trail = SearchTerms::from_text(text, now());
+    let mut trail = SearchTermQueue::from_text(text, now());
     let mut tried = Vec::new();
     while let Some(clue) = trail.next(usize::from(
         tried.contains(&SearchTerm::Id("ord_88213".to_owned())),
@@ -111,7 +116,7 @@ proptest::proptest! {
     #[test]
     fn any_text_is_a_short_trail(text in "(?s)[0-9€£$đA-Za-z .,/'\u{a0}\u{202e}\\-]{0,400}", at in proptest::num::i32::ANY) {
         let now = chrono::DateTime::from_timestamp(i64::from(at) * 4_000, 0).unwrap_or(Instant::MAX_UTC);
-        let mut trail = SearchTerms::from_text(&text, now);
+        let mut trail = SearchTermQueue::from_text(&text, now);
         let mut clues = 0;
         while let Some(clue) = trail.next(0) {
             clues += 1;
@@ -126,10 +131,10 @@ proptest::proptest! {
 
 #[test]
 fn what_the_whole_text_found_is_enough() {
-    let mut trail = SearchTerms::from_text("cus 7 of the shop", now());
+    let mut trail = SearchTermQueue::from_text("cus 7 of the shop", now());
     assert!(trail.next(0).is_some());
     assert_eq!(trail.next(1), None);
-    assert_eq!(SearchTerms::default().next(0), None);
+    assert_eq!(SearchTermQueue::default().next(0), None);
 }
 
 #[test]
@@ -242,13 +247,13 @@ fn without_a_day_the_last_week_is_looked_through_and_a_day_is_any_time_zones() {
 #[test]
 fn the_end_of_time_is_no_panic() {
     for text in ["9999-12-31", "0000-01-01", "99/99/9999", "31 tháng 12 9999"] {
-        let _ = SearchTerms::from_text(text, Instant::MAX_UTC);
-        let _ = SearchTerms::from_text(text, Instant::MIN_UTC);
+        let _ = SearchTermQueue::from_text(text, Instant::MAX_UTC);
+        let _ = SearchTermQueue::from_text(text, Instant::MIN_UTC);
     }
 }
 
 fn means(text: &str, minor: i64, currency: &str) -> bool {
-    paid(text).is_some_and(|paid| paid.means(&Money::new(minor, currency)))
+    paid(text).is_some_and(|paid| paid.matches_amount(&Money::new(minor, currency)))
 }
 
 #[test]
@@ -347,42 +352,45 @@ fn a_quantity_or_somebody_elses_number_is_no_id() {
         "Ticket #4410: charged again",
         "my phone number 5550123 changed",
     ] {
-        assert_eq!(ids_in(text), Vec::<String>::new(), "{text}");
+        assert_eq!(extract_possible_ids(text), Vec::<String>::new(), "{text}");
     }
     for text in [
         "order 12, hours ago",
         "Order#12 please",
         "order no. 12 is unpaid",
     ] {
-        assert_eq!(ids_in(text), ["12"], "{text}");
+        assert_eq!(extract_possible_ids(text), ["12"], "{text}");
     }
 }
 
 #[test]
 fn a_number_names_only_what_the_sentence_calls_it() {
     let matched = |text: &str, role: &str| {
-        let mut terms = SearchTerms::from_text(text, now());
+        let mut terms = SearchTermQueue::from_text(text, now());
         terms.next(0);
         assert_eq!(terms.next(0), Some(SearchTerm::Id("12".to_owned())));
-        let found = Candidate {
+        let found = PaymentSearchMatch {
             id: RecordId::new("payment", "7"),
             order: Some(OrderId::new("12")),
             payment: None,
             why: role.to_owned(),
             money: None,
             at: None,
-            matched: Matched::Id,
-            names: PaymentNames::default(),
+            matched: SearchMatchKind::Id,
+            names: PaymentDisplayInfo::default(),
         };
-        terms.check(vec![found])[0].matched
+        terms.filter_results(vec![found])[0].matched
     };
-    assert_eq!(matched("my order 12 was charged", "order"), Matched::Id);
+    assert_eq!(
+        matched("my order 12 was charged", "order"),
+        SearchMatchKind::Id
+    );
     assert_eq!(
         matched("my order 12 was charged", "customer"),
-        Matched::Word
+        SearchMatchKind::Word
     );
     for text in ["order # 12 was charged", "my order number is 12"] {
-        assert_eq!(matched(text, "order"), Matched::Id, "{text}");
+        assert_eq!(matched(text, "order"), SearchMatchKind::Id, "{text}");
     }
     for (text, role) in [
         ("I tried to order 12 roses", "order"),
@@ -390,7 +398,7 @@ fn a_number_names_only_what_the_sentence_calls_it() {
         ("Mill Lane #12, Leeds", "order"),
         ("my payment 12 was taken twice", "payment"),
     ] {
-        assert_eq!(matched(text, role), Matched::Word, "{text}");
+        assert_eq!(matched(text, role), SearchMatchKind::Word, "{text}");
     }
 }
 
@@ -419,7 +427,7 @@ fn an_id_is_found_as_people_type_and_paste_it() {
         "so 1041 people complained",
         "see https://help.example/tickets/1041",
     ] {
-        assert_eq!(ids_in(text), Vec::<String>::new(), "{text}");
+        assert_eq!(extract_possible_ids(text), Vec::<String>::new(), "{text}");
     }
 }
 
@@ -428,10 +436,10 @@ fn other_spellings_are_tried_only_after_the_exact_one_found_nothing() {
     let respelled = SearchTerm::Respelled("Ord_7".to_owned());
     assert_eq!(with_respelled("Ord_7").last(), Some(&respelled));
     assert_eq!(
-        other_spellings("Ord_7"),
+        alternative_id_spellings("Ord_7"),
         ["#Ord_7", "#ORD_7", "ord_7", "ORD_7"]
     );
-    let mut terms = SearchTerms::from_text("about Ord_7", now());
+    let mut terms = SearchTermQueue::from_text("about Ord_7", now());
     terms.next(0);
     assert_eq!(terms.next(0), Some(SearchTerm::Id("Ord_7".to_owned())));
     assert_eq!(terms.next(1), None);
@@ -439,14 +447,14 @@ fn other_spellings_are_tried_only_after_the_exact_one_found_nothing() {
 
 #[test]
 fn only_a_search_in_another_letter_case_may_time_out_and_it_leaves_a_gap() {
-    let mut terms = SearchTerms::from_text("Ord_7", "2026-12-01T05:00:00Z".parse().unwrap());
+    let mut terms = SearchTermQueue::from_text("Ord_7", "2026-12-01T05:00:00Z".parse().unwrap());
     assert_eq!(terms.next(0), Some(SearchTerm::Id("Ord_7".to_owned())));
     assert!(!terms.skip_after_timeout());
-    assert_eq!(terms.gap(), None);
+    assert_eq!(terms.incomplete_search_warning(), None);
     assert_eq!(
         terms.next(0),
         Some(SearchTerm::Respelled("Ord_7".to_owned()))
     );
     assert!(terms.skip_after_timeout());
-    assert!(terms.gap().unwrap().contains("Ord_7"));
+    assert!(terms.incomplete_search_warning().unwrap().contains("Ord_7"));
 }

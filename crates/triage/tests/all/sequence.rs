@@ -15,9 +15,9 @@ fn entry(second: i64, lane: &str, what: &str, detail: &str) -> TimelineEntry {
     }
 }
 
-fn drawn(sequence: &Sequence, width: usize) -> String {
+fn drawn(sequence: &SequenceDiagram, width: usize) -> String {
     let rows = sequence.draw(width, Charset::Unicode);
-    let row = |row: &Drawn| {
+    let row = |row: &DiagramRow| {
         row.iter()
             .map(|(_, text)| text.as_str())
             .collect::<String>()
@@ -48,7 +48,7 @@ fn a_lost_answer_a_dead_pod_and_retries_are_drawn_as_they_were() {
         "pod-b".to_owned(),
         "killed".to_owned(),
     );
-    let sequence = Sequence::from_timeline(&entries, "labpay", &[killed]);
+    let sequence = SequenceDiagram::from_timeline(&entries, "labpay", &[killed]);
     let wanted = [
         "      s  client             pod-a              pod-b              record             labpay",
         "    0.0  │                  │                  ├─────────────────▶│ lease, attempt 1 │",

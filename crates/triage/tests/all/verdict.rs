@@ -16,7 +16,7 @@ use triage::verdict::*;
 struct Expect {
     verdict: Verdict,
     cause: Option<Cause>,
-    note: Option<Note>,
+    note: Option<ChargedOnceNote>,
     charges: Option<Vec<ProviderRef>>,
     next: Option<Next>,
     confidence: Option<Confidence>,
@@ -53,7 +53,7 @@ fn every_case_comes_out_right() {
         let text = std::fs::read_to_string(file).expect("a case");
         let reported: Expectation =
             toml::from_str(&text).unwrap_or_else(|why| panic!("{name}: {why}"));
-        let is = judge(&reported.case);
+        let is = decide_support_case_verdict(&reported.case);
         let expect = reported.expect;
         let asked = (
             expect.verdict,
@@ -102,7 +102,7 @@ fn a_source_less_is_never_more_certain() {
     for file in files() {
         let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let whole = judge(&reported.case);
+        let whole = decide_support_case_verdict(&reported.case);
         let without = [
             Case {
                 charges: None,
@@ -119,7 +119,7 @@ fn a_source_less_is_never_more_certain() {
             },
         ];
         for less in without {
-            let is = judge(&less);
+            let is = decide_support_case_verdict(&less);
             assert_ne!(
                 is.confidence,
                 Confidence::High,
@@ -132,7 +132,7 @@ fn a_source_less_is_never_more_certain() {
                 file.display()
             );
         }
-        let blind = judge(&Case {
+        let blind = decide_support_case_verdict(&Case {
             charges: None,
             settlements: None,
             webhooks: None,
@@ -157,7 +157,7 @@ fn the_order_of_the_rows_does_not_matter() {
     for file in files() {
         let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let is = judge(&reported.case);
+        let is = decide_support_case_verdict(&reported.case);
         let mut turned = reported.case;
         turn(&mut turned.charges);
         turn(&mut turned.payments);
@@ -166,7 +166,7 @@ fn the_order_of_the_rows_does_not_matter() {
         turn(&mut turned.webhooks);
         turn(&mut turned.settlements);
         turn(&mut turned.transitions);
-        let then = judge(&turned);
+        let then = decide_support_case_verdict(&turned);
         let file = file.display();
         assert_eq!(
             (is.verdict, is.cause, is.note, is.charges),
@@ -182,7 +182,7 @@ fn what_is_not_certain_is_escalated() {
     for file in files() {
         let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let is = judge(&reported.case);
+        let is = decide_support_case_verdict(&reported.case);
         assert!(
             is.confidence != Confidence::Low || is.next == Next::Escalate,
             "{}: {is:?}",
@@ -227,7 +227,7 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
         asked: Some("customer c-1".to_owned()),
         ..case
     };
-    let is = judge(&once);
+    let is = decide_support_case_verdict(&once);
     assert_eq!((is.verdict, is.charges.len()), (Verdict::TwoOrders, 500));
     assert!(
         is.because.len() <= 30,
@@ -241,7 +241,7 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
         ..twice.charges.as_ref().expect("charges")[321].clone()
     };
     twice.charges.as_mut().expect("charges").push(extra);
-    let is = judge(&twice);
+    let is = decide_support_case_verdict(&twice);
     assert_eq!(
         (is.verdict, is.cause),
         (Verdict::ChargedTwice, Some(Cause::ChargeWithoutPayment))
@@ -282,7 +282,7 @@ fn twenty_thousand_rows_are_sorted_and_not_walked() {
                 ..charge.clone()
             })
             .collect();
-        let is = judge(&Case {
+        let is = decide_support_case_verdict(&Case {
             asked: None,
             payments: Some(payments),
             charges: Some(charges),
@@ -306,7 +306,10 @@ mod any {
     use payments::ids::{Key, OrderId, PaymentId, ProviderKey, Scope};
     use payments::payment::PaymentStatus;
     use payments::time::Instant;
-    use triage::case::{KeyRecord, PaymentRow, Request, SettlementLine, Transition, Webhook};
+    use triage::case::{
+        IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange, SettlementLine,
+        Webhook,
+    };
 
     fn few(what: &'static str) -> impl Strategy<Value = Option<String>> {
         proptest::option::of((0..3_u8).prop_map(move |nth| format!("{what}{nth}")))
@@ -399,7 +402,7 @@ mod any {
             )
     }
 
-    fn request() -> impl Strategy<Value = Request> {
+    fn request() -> impl Strategy<Value = LoggedApiRequest> {
         (
             few("s"),
             few("k"),
@@ -409,8 +412,8 @@ mod any {
             any::<Option<bool>>(),
             few("s"),
         )
-            .prop_map(
-                |(scope, key, order, at, status, replayed, answered)| Request {
+            .prop_map(|(scope, key, order, at, status, replayed, answered)| {
+                LoggedApiRequest {
                     scope: scope.map(Scope::new),
                     key: key.map(Key::new),
                     order: order.map(OrderId::new),
@@ -418,12 +421,12 @@ mod any {
                     status,
                     replayed,
                     answered_scope: answered.map(Scope::new),
-                    ..Request::default()
-                },
-            )
+                    ..LoggedApiRequest::default()
+                }
+            })
     }
 
-    fn record() -> impl Strategy<Value = KeyRecord> {
+    fn record() -> impl Strategy<Value = IdempotencyKeyRecord> {
         (
             few("s"),
             few("k"),
@@ -432,8 +435,8 @@ mod any {
             few("ch"),
             instant(),
         )
-            .prop_map(
-                |(scope, key, status, attempt, name, created_at)| KeyRecord {
+            .prop_map(|(scope, key, status, attempt, name, created_at)| {
+                IdempotencyKeyRecord {
                     scope: scope.map(Scope::new),
                     key: key.map(Key::new),
                     status: status.map(|status| status.replace('0', "")),
@@ -441,9 +444,9 @@ mod any {
                     response_code: Some(201),
                     provider_ref: name.map(ProviderRef::new),
                     created_at,
-                    ..KeyRecord::default()
-                },
-            )
+                    ..IdempotencyKeyRecord::default()
+                }
+            })
     }
 
     fn rows<T: std::fmt::Debug>(
@@ -473,11 +476,11 @@ mod any {
                     },
                 )
             });
-        let changed = (few("p"), instant()).prop_map(|(payment, at)| Transition {
+        let changed = (few("p"), instant()).prop_map(|(payment, at)| PaymentStatusChange {
             payment: payment.map(PaymentId::new),
             to: Some(PaymentStatus::Failed),
             at,
-            ..Transition::default()
+            ..PaymentStatusChange::default()
         });
         (
             rows(charge()),
@@ -524,7 +527,7 @@ mod any {
     proptest! {
         #[test]
         fn the_order_of_any_rows_does_not_matter(case in case()) {
-            let (is, then) = (judge(&case), judge(&reversed(case)));
+            let (is, then) = (decide_support_case_verdict(&case), decide_support_case_verdict(&reversed(case)));
             prop_assert_eq!(
                 (is.verdict, is.cause, is.note, is.charges, is.next, is.confidence, is.too_much),
                 (then.verdict, then.cause, then.note, then.charges, then.next, then.confidence, then.too_much)
@@ -533,7 +536,7 @@ mod any {
 
         #[test]
         fn any_evidence_is_judged_with_care(case in case()) {
-            let is = judge(&case);
+            let is = decide_support_case_verdict(&case);
             prop_assert!(is.confidence != Confidence::Low || is.next == Next::Escalate);
             prop_assert!(is.verdict != Verdict::ChargedTwice || is.charges.len() >= 2);
             prop_assert!(is.verdict != Verdict::ChargedOnce || !is.charges.is_empty(), "{:?}", is);

@@ -33,8 +33,8 @@ use payments::policy::Context;
 use payments::samples;
 use sources::{KeySeen, Sources};
 use triage::case::Case;
-use triage::inquiry::{KeyFile, answer};
-use triage::verdict::{Confidence, Triage};
+use triage::inquiry::{KeyRecordAndLookups, answer_support_question};
+use triage::verdict::{Confidence, SupportCaseVerdict};
 
 /// Returns the number of histories to judge. `.ci/deep` raises it.
 #[expect(
@@ -59,7 +59,7 @@ struct Judged {
     sources: Sources,
     context: Context,
     case: Case,
-    triage: Triage,
+    triage: SupportCaseVerdict,
 }
 
 impl Judged {
@@ -67,7 +67,7 @@ impl Judged {
         let mut dice = Dice::new(seed);
         let history = History::new(&mut dice);
         let mut sources = sources::show(&history, &mut dice);
-        let mut context = samples::context();
+        let mut context = samples::sample_operator_context();
         if let Some(fault) = fault {
             fault.distort(&mut sources, &mut context, history.now);
         }
@@ -98,9 +98,9 @@ impl Judged {
     }
 }
 
-fn judge(sources: &Sources, context: &Context) -> (Case, Triage) {
-    let keys: Vec<KeyFile<'_>> = sources.keys.iter().map(KeySeen::file).collect();
-    answer(
+fn judge(sources: &Sources, context: &Context) -> (Case, SupportCaseVerdict) {
+    let keys: Vec<KeyRecordAndLookups<'_>> = sources.keys.iter().map(KeySeen::file).collect();
+    answer_support_question(
         &sources.case,
         &keys,
         context,

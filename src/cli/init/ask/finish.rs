@@ -2,41 +2,44 @@
 
 use std::collections::BTreeMap;
 
-use discover::Finish;
-use discover::commented::{LateWorker, VALUE_FORMS};
-use mapping::finish::{Expression, Value as FinishValue};
-use rehearsal::history::Step;
+use discover::ProposedResumeWrites;
+use discover::commented::{LateWorkerBehaviour, RESUME_VALUE_SYNTAX_HELP};
+use mapping::finish::{ConfiguredValue as FinishValue, Expression};
+use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::{Value, json};
 
-use super::{Answers, NONE};
+use super::{AnswerReader, USER_INPUT_FOR_NONE};
 use crate::cli::out::Out;
 
-/// The answer that leaves a column as it is.
-const KEEP: &str = "keep";
+/// The text that the user types so that a resume leaves a column unchanged.
+const KEEP_COLUMN_ANSWER: &str = "keep";
 
-/// Asks for each value that no rule gives. Returns the columns that are to be left as they are.
-pub fn unknown_values(
-    finish: &mut Finish,
-    answers: &mut Answers<'_>,
+/// Asks what a resume should write to each `[finish]` column for whose value no rule was found. Returns the columns
+/// that are to be left unchanged.
+pub fn ask_for_unknown_column_values(
+    finish: &mut ProposedResumeWrites,
+    answers: &mut AnswerReader<'_>,
     out: &mut Out<'_>,
 ) -> Vec<String> {
     let mut kept = Vec::new();
-    for step in Step::ALL {
-        let own = finish.step_mut(step);
+    for step in RehearsedRecoveryStep::ALL {
+        let own = finish.writes_for_step_mut(step);
         if !own.has_example {
             break;
         }
         let unknown: Vec<String> = own.unknown_columns().into_iter().map(Into::into).collect();
         for column in unknown {
             if kept.contains(&column) {
-                own.supply(&column, None);
+                own.fill_in_unknown_column(&column, None);
                 continue;
             }
-            match unknown_value(step, &column, answers, out) {
-                Supplied::Nothing => return kept,
-                Supplied::Value(value) => own.supply(&column, Some(&value)),
-                Supplied::Keep => {
-                    own.supply(&column, None);
+            match ask_for_column_value(step, &column, answers, out) {
+                ColumnValueAnswer::Nothing => return kept,
+                ColumnValueAnswer::Value(value) => {
+                    own.fill_in_unknown_column(&column, Some(&value));
+                }
+                ColumnValueAnswer::Keep => {
+                    own.fill_in_unknown_column(&column, None);
                     kept.push(column);
                 }
             }
@@ -45,42 +48,46 @@ pub fn unknown_values(
     kept
 }
 
-enum Supplied {
+enum ColumnValueAnswer {
     Nothing,
     Keep,
     Value(Value),
 }
 
-fn unknown_value(
-    step: Step,
+fn ask_for_column_value(
+    step: RehearsedRecoveryStep,
     column: &str,
-    answers: &mut Answers<'_>,
+    answers: &mut AnswerReader<'_>,
     out: &mut Out<'_>,
-) -> Supplied {
-    out.line("");
-    out.line(&format!(
+) -> ColumnValueAnswer {
+    out.print_line("");
+    out.print_line(&format!(
         "Your service sets {column} when it finishes, and no rule was found for its value."
     ));
-    out.block(VALUE_FORMS);
+    out.print_lines(RESUME_VALUE_SYNTAX_HELP);
     let question = format!(
-        "What should [finish.{}] write to {column}? \"{KEEP}\" leaves the old value, so a service that checks \
-         it may refuse the client's retry instead of replaying the response. {NONE} leaves the step off.",
+        "What should [finish.{}] write to {column}? \"{KEEP_COLUMN_ANSWER}\" leaves the old value, so a service that checks \
+         it may refuse the client's retry instead of replaying the response. {USER_INPUT_FOR_NONE} leaves the step off.",
         step.as_str()
     );
-    while let Some(answer) = answers.ask(&question, NONE, out).filter(|one| one != NONE) {
-        if answer == KEEP {
-            return Supplied::Keep;
+    while let Some(answer) = answers
+        .ask(&question, USER_INPUT_FOR_NONE, out)
+        .filter(|one| one != USER_INPUT_FOR_NONE)
+    {
+        if answer == KEEP_COLUMN_ANSWER {
+            return ColumnValueAnswer::Keep;
         }
-        match parse_value(&answer) {
-            Ok(value) => return Supplied::Value(value),
-            Err(why) => out.line(&format!("  That cannot be used: {why}.")),
+        match parse_column_value_input(&answer) {
+            Ok(value) => return ColumnValueAnswer::Value(value),
+            Err(why) => out.print_line(&format!("  That cannot be used: {why}.")),
         }
     }
-    Supplied::Nothing
+    ColumnValueAnswer::Nothing
 }
 
-/// Reads a value as it is written in the file. A text needs no quotes, and a document may be JSON.
-fn parse_value(answer: &str) -> Result<Value, String> {
+/// Parses a column value that the user typed, in the syntax of the configuration file. A string needs no quotes, and a
+/// document may be JSON.
+fn parse_column_value_input(answer: &str) -> Result<Value, String> {
     let document: Option<BTreeMap<String, Value>> =
         toml::from_str(&format!("value = {answer}")).ok();
     let value = document
@@ -90,38 +97,42 @@ fn parse_value(answer: &str) -> Result<Value, String> {
     if let Some(sql) = value.get("sql").and_then(Value::as_str) {
         Expression::parse(sql)?;
     } else if let Some(text) = value.as_str() {
-        FinishValue::text(text)?;
+        FinishValue::parse_template(text)?;
     }
     Ok(value)
 }
 
-/// Shows what a resume would write, and asks whether to allow that. Only a typed yes does.
-pub fn turn_on_finish(sections: &str, answers: &mut Answers<'_>, out: &mut Out<'_>) -> bool {
+/// Shows what a resume would write, and asks whether to allow that. Only an explicitly typed yes allows it.
+pub fn ask_to_enable_resume_writes(
+    sections: &str,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) -> bool {
     let steps = sections
         .split_once("\n\n")
         .map_or(sections, |(_, steps)| steps);
-    out.block(steps);
-    out.line("");
+    out.print_lines(steps);
+    out.print_line("");
     let question = "Turn [finish] on, so that unstuck resume can write these values?";
-    let answer = answers.choose(question, "no", &["yes", "y", "no", "n"], out);
+    let answer = answers.ask_choice(question, "no", &["yes", "y", "no", "n"], out);
     answer.is_some_and(|answer| answer.starts_with('y'))
 }
 
-pub fn late_worker(
+pub fn ask_for_worker_lifetime(
     proposed: &str,
-    answers: &mut Answers<'_>,
+    answers: &mut AnswerReader<'_>,
     out: &mut Out<'_>,
-) -> Option<LateWorker> {
+) -> Option<LateWorkerBehaviour> {
     let question = "How long can a worker go on with a payment after its lease or its last write? A resume waits that \
          long. Answer \"guarded\" if a worker's last write checks the status and rolls back.";
     loop {
         let answer = answers.ask(question, proposed, out)?;
         if answer == "guarded" {
-            return Some(LateWorker::Guarded);
+            return Some(LateWorkerBehaviour::Guarded);
         }
         if declared::parse_duration(&answer).is_ok_and(|duration| duration.0 > 0) {
-            return Some(LateWorker::LivesFor(answer));
+            return Some(LateWorkerBehaviour::LivesFor(answer));
         }
-        out.line("  Write a duration with its unit, such as 90s or 5m, or guarded.");
+        out.print_line("  Write a duration with its unit, such as 90s or 5m, or guarded.");
     }
 }

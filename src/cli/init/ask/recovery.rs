@@ -2,73 +2,98 @@
 
 use std::collections::BTreeMap;
 
-use discover::{ASSUMED_LEASE, Certainty, Proposal, Relation};
-use mapping::Source;
+use discover::{ASSUMED_LEASE_DURATION, Certainty, Proposal, ProposedTableMapping};
+use mapping::ColumnRoleSource;
 
-use super::{Answers, NONE};
-use crate::cli::init::show::text;
+use super::{AnswerReader, USER_INPUT_FOR_NONE};
+use crate::cli::init::show::format_mapped_field_source;
 use crate::cli::out::Out;
 
-const STAGES: &[&str] = &["not_sent", "maybe_sent", "charged"];
+const CHARGE_STAGE_CHOICES: &[&str] = &["not_sent", "maybe_sent", "charged"];
 
-pub fn all(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    link(proposal, answers, out);
+pub fn ask_recovery_questions(
+    proposal: &mut Proposal,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
+    confirm_payment_record_link(proposal, answers, out);
     let needs_lease = proposal.needs_lease_duration();
-    let is_separate = proposal.separate_records().is_some();
+    let is_separate = proposal.separate_idempotency_mapping().is_some();
     let Some(records) = proposal.records.as_mut().filter(|_| is_separate) else {
         return;
     };
-    unknown(records, answers, out);
-    points(records, answers, out);
+    confirm_unknown_outcome_status(records, answers, out);
+    ask_about_recovery_points(records, answers, out);
     if needs_lease {
-        lease(records, answers, out);
+        ask_for_lease_duration(records, answers, out);
     }
 }
 
-fn unsure_source(relation: &Relation, role: &str) -> Option<Source> {
+fn column_mapping_if_uncertain(
+    relation: &ProposedTableMapping,
+    role: &str,
+) -> Option<ColumnRoleSource> {
     let entry = relation.get(role)?;
     (entry.certainty == Certainty::Unsure).then(|| entry.source.clone())
 }
 
-fn link(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let description = crate::cli::init::show::link(proposal);
+fn confirm_payment_record_link(
+    proposal: &mut Proposal,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let description = crate::cli::init::show::describe_record_payment_join(proposal);
     let Some((payments, description)) = proposal.payments.as_mut().zip(description) else {
         return;
     };
-    let Some(source) = unsure_source(payments, "record") else {
+    let Some(source) = column_mapping_if_uncertain(payments, "record") else {
         return;
     };
     let question = format!("Is a payment linked to its idempotency record by {description}?");
     match answers.confirm(&question, out) {
         Some(true) => payments.set("record", source, Certainty::Sure),
-        Some(false) => proposal.remove_link(),
+        Some(false) => proposal.remove_idempotency_link(),
         None => {}
     }
 }
 
-/// Failed records without a stored response were proposed as `unknown`.
-fn unknown(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let Some(source @ Source::Many(_)) = unsure_source(records, "unknown") else {
+/// Asks the user to confirm that failed idempotency records without a stored response are mapped as `unknown`.
+fn confirm_unknown_outcome_status(
+    records: &mut ProposedTableMapping,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let Some(source @ ColumnRoleSource::Many(_)) = column_mapping_if_uncertain(records, "unknown")
+    else {
         return;
     };
     let question = format!(
         "Records with status {} have no stored response. Can a provider timeout leave a \
          record in that status?",
-        text(&source)
+        format_mapped_field_source(&source)
     );
     match answers.confirm(&question, out) {
         Some(true) => records.set("unknown", source, Certainty::Sure),
         Some(false) => {
-            let failed = [records.words("failed"), source.words()].concat();
-            records.set_words("failed", failed, Certainty::Sure);
+            let failed = [
+                records.mapped_values("failed"),
+                source.column_names_or_status_values(),
+            ]
+            .concat();
+            records.set_status_values("failed", failed, Certainty::Sure);
             records.remove("unknown");
         }
         None => {}
     }
 }
 
-fn points(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let Some(Source::Parts(proposed)) = unsure_source(records, "points") else {
+fn ask_about_recovery_points(
+    records: &mut ProposedTableMapping,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let Some(ColumnRoleSource::Parts(proposed)) = column_mapping_if_uncertain(records, "points")
+    else {
         return;
     };
     let mut points: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -77,10 +102,10 @@ fn points(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
             let question = format!(
                 "If a worker dies at recovery point {point}, what is the state of the \
                  charge: {}?",
-                STAGES.join(", ")
+                CHARGE_STAGE_CHOICES.join(", ")
             );
-            match answers.choose(&question, &stage, STAGES, out) {
-                Some(none) if none == NONE => {}
+            match answers.ask_choice(&question, &stage, CHARGE_STAGE_CHOICES, out) {
+                Some(none) if none == USER_INPUT_FOR_NONE => {}
                 Some(stage) => points.entry(stage).or_default().push(point),
                 None => return,
             }
@@ -89,42 +114,52 @@ fn points(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
     if points.is_empty() {
         records.remove("points");
     } else {
-        records.set("points", Source::Parts(points), Certainty::Sure);
+        records.set("points", ColumnRoleSource::Parts(points), Certainty::Sure);
     }
 }
 
-fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+fn ask_for_lease_duration(
+    records: &mut ProposedTableMapping,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) {
     let question = format!(
         "How long after {} may a retry take over the record (for example, 60s)?",
         records.column("locked_at").unwrap_or_default()
     );
     while let Some(answer) = answers
-        .ask(&question, ASSUMED_LEASE, out)
-        .filter(|reply| reply != NONE)
+        .ask(&question, ASSUMED_LEASE_DURATION, out)
+        .filter(|reply| reply != USER_INPUT_FOR_NONE)
     {
         if declared::parse_duration(&answer).is_ok_and(|duration| duration.0 > 0) {
-            return records.set("lease", Source::One(answer), Certainty::Sure);
+            return records.set("lease", ColumnRoleSource::One(answer), Certainty::Sure);
         }
-        out.line(
+        out.print_line(
             "  Write a duration with its unit, such as 60s or 5m, or - if you do not know it.",
         );
     }
 }
 
-/// Asks for the provider key of a service with records, if it is not known. Returns whether it was given.
-pub fn provider_key(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) -> bool {
-    if proposal.has_provider_key() || proposal.separate_records().is_none() {
+/// Asks which idempotency key the service sends to the provider, if the service has separate idempotency records and
+/// that key is not known. Returns whether the user gave it.
+pub fn ask_for_provider_key(
+    proposal: &mut Proposal,
+    answers: &mut AnswerReader<'_>,
+    out: &mut Out<'_>,
+) -> bool {
+    if proposal.has_provider_idempotency_key() || proposal.separate_idempotency_mapping().is_none()
+    {
         return false;
     }
-    let placeholders = proposal.key_placeholders();
+    let placeholders = proposal.provider_key_placeholders();
     let question = format!(
         "Which idempotency key does your service send to the provider? Write it as a \
          template, using any of {}.",
         placeholders.join(", ")
     );
     while let Some(answer) = answers
-        .ask(&question, NONE, out)
-        .filter(|reply| reply != NONE)
+        .ask(&question, USER_INPUT_FOR_NONE, out)
+        .filter(|reply| reply != USER_INPUT_FOR_NONE)
     {
         let without_scope = answer.replace("{scope}", "");
         let fixed_text = placeholders
@@ -133,10 +168,10 @@ pub fn provider_key(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mu
                 text.replace(placeholder, "")
             });
         if without_scope.contains('{') && !fixed_text.contains(['{', '}']) {
-            proposal.set_key_template(answer);
+            proposal.set_provider_key_template(answer);
             return true;
         }
-        out.line("  Write a template such as pay:{key}, or - if you do not know it.");
+        out.print_line("  Write a template such as pay:{key}, or - if you do not know it.");
     }
     false
 }

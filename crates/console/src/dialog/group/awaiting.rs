@@ -4,36 +4,37 @@ use std::collections::BTreeSet;
 
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan::OperatorInput;
-use guard::saved_plan::{PlanId, Review};
+use guard::saved_plan::{ApprovalReview, PlanId};
 use payments::ids::{ApprovalId, LogId};
 use payments::time::{Instant, Seconds, age};
 
-/// If the approver has left some requests undecided, the others start after this time.
-const APPROVER_HAS_STOPPED: Seconds = Seconds(60);
+/// If the approver has left some requests undecided, the approved ones start this long after the last approval.
+const APPROVER_IDLE_TIMEOUT: Seconds = Seconds(60);
 
-/// A plan that its operator has confirmed.
+/// Tracks the approval requests of a plan that its operator has confirmed.
 #[derive(Debug)]
-pub(super) struct Awaiting {
-    /// The plan that the requests name.
+pub(super) struct ApprovalTracker {
+    /// The id of the plan that the approval requests refer to.
     pub id: PlanId,
-    /// The confirmation, which also covers the run after the approval.
+    /// The operator's confirmation input, which also covers running the plan after its approval.
     pub input: OperatorInput,
-    pub review: Option<Review>,
-    /// The newest entry of the audit log when the requests were last read.
+    pub review: Option<ApprovalReview>,
+    /// The id of the newest audit log entry at the time when the approval requests were last read.
     pub read_at: Option<LogId>,
-    /// The approvals for which a run was started. One that was skipped does not start another.
+    /// The approvals for which a run of the plan was started. An approval whose payment was skipped does not start
+    /// another run.
     started: BTreeSet<ApprovalId>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum ApprovalWaitAction {
     Wait,
     Run,
-    /// No request can still be approved, for this reason.
+    /// No approval request can still be approved. The string gives the reason.
     End(String),
 }
 
-impl Awaiting {
+impl ApprovalTracker {
     pub fn new(id: PlanId, input: OperatorInput) -> Self {
         Self {
             id,
@@ -44,47 +45,58 @@ impl Awaiting {
         }
     }
 
-    pub fn requests(&self) -> impl Iterator<Item = &ApprovalRequest> {
+    pub fn approval_requests(&self) -> impl Iterator<Item = &ApprovalRequest> {
         self.review.iter().flat_map(|review| &review.requests)
     }
 
-    /// Returns the approvals that no run has tried to use.
-    pub fn approved(&self) -> impl Iterator<Item = &ApprovalRequest> {
-        self.requests().filter(|one| {
+    /// Returns the granted approvals that no run of the plan has tried to use.
+    pub fn unused_granted_approvals(&self) -> impl Iterator<Item = &ApprovalRequest> {
+        self.approval_requests().filter(|one| {
             one.state == ApprovalState::Approved && !self.started.contains(&one.number)
         })
     }
 
-    pub fn turn(&self, now: Instant) -> Turn {
+    pub fn next_action(&self, now: Instant) -> ApprovalWaitAction {
         let is_open =
             |one: &ApprovalRequest| one.state == ApprovalState::Waiting && now <= one.expires_at;
-        let is_waiting = self.requests().any(is_open);
-        match self.approved().filter_map(|one| one.decided_at).max() {
-            Some(last) if !is_waiting || age(last, now) >= APPROVER_HAS_STOPPED => Turn::Run,
-            None if !is_waiting => self.end(),
-            Some(_) | None => Turn::Wait,
-        }
-    }
-
-    fn end(&self) -> Turn {
-        let unused = self
-            .requests()
-            .filter(|one| one.state != ApprovalState::Used);
-        match unused.last().or(self.requests().last()) {
-            None => Turn::Wait,
-            Some(last) if last.state == ApprovalState::Waiting => {
-                Turn::End("Nobody answered the request in time.".to_owned())
+        let is_waiting = self.approval_requests().any(is_open);
+        match self
+            .unused_granted_approvals()
+            .filter_map(|one| one.decided_at)
+            .max()
+        {
+            Some(last) if !is_waiting || age(last, now) >= APPROVER_IDLE_TIMEOUT => {
+                ApprovalWaitAction::Run
             }
-            Some(last) => Turn::End(format!("The request was {}.", last.outcome_text())),
+            None if !is_waiting => self.next_action_if_none_pending(),
+            Some(_) | None => ApprovalWaitAction::Wait,
         }
     }
 
-    pub fn has_started(&self) -> bool {
+    fn next_action_if_none_pending(&self) -> ApprovalWaitAction {
+        let unused = self
+            .approval_requests()
+            .filter(|one| one.state != ApprovalState::Used);
+        match unused.last().or(self.approval_requests().last()) {
+            None => ApprovalWaitAction::Wait,
+            Some(last) if last.state == ApprovalState::Waiting => {
+                ApprovalWaitAction::End("Nobody answered the request in time.".to_owned())
+            }
+            Some(last) => {
+                ApprovalWaitAction::End(format!("The request was {}.", last.outcome_text()))
+            }
+        }
+    }
+
+    pub fn has_started_running_plan(&self) -> bool {
         !self.started.is_empty()
     }
 
-    pub fn note_start(&mut self) {
-        let approved: Vec<ApprovalId> = self.approved().map(|one| one.number).collect();
+    pub fn mark_approvals_as_started(&mut self) {
+        let approved: Vec<ApprovalId> = self
+            .unused_granted_approvals()
+            .map(|one| one.number)
+            .collect();
         self.started.extend(approved);
         (self.review, self.read_at) = (None, None);
     }

@@ -1,48 +1,50 @@
 //! Draws the pages of a plan for many payments.
 
-use super::{Group, Job};
+use super::{BulkDialogPurpose, BulkPlanDialog};
 use crate::dialog::setup_notes;
-use crate::dialog::steps::{Phase, Steps, Wish, row};
-use crate::texts::WILL_NOT_HAPPEN;
+use crate::dialog::steps::{DialogPhase, DialogWizardState, StopRequest, labelled_row};
+use crate::texts::WILL_NOT_HAPPEN_HEADING;
 use crate::ui::{Line, Role};
-use crate::world::{SecondOperator, World};
-use guard::saved_plan::{PlanId, Review, SavedPlan, Status, Subtotal, Summary, Verdict};
-use payments::time::{Now, clock, format_duration, until};
+use crate::world::{ConsoleData, DemoApproverConsole};
+use guard::saved_plan::{
+    ApprovalReview, ApprovalVerdict, PlanId, PlanStepStatus, PlanSummary, SavedPlan, Subtotal,
+};
+use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
-/// The number of problems that are named. The others are only counted.
-const NAMED: usize = 50;
+/// The maximum number of problems that are listed. Further problems are only counted.
+const MAX_PROBLEMS_LISTED: usize = 50;
 
-impl Group {
-    /// Returns the title, the role of the frame, and the names of the steps.
+impl BulkPlanDialog {
+    /// Returns the dialog's title, the style of its frame, and the names of its steps.
     pub(in crate::dialog) fn outline(&self) -> (String, Role, &'static [&'static str]) {
         let (title, names): (String, &[&str]) = match &self.job {
-            Job::Finish { .. } if self.needs_approval() => (
+            BulkDialogPurpose::Finish { .. } if self.needs_approval() => (
                 "Resume payments".to_owned(),
                 &["Plan", "Reason", "Type to confirm", "Approval", "Result"],
             ),
-            Job::Finish { .. } => (
+            BulkDialogPurpose::Finish { .. } => (
                 "Resume payments".to_owned(),
                 &["Plan", "Reason", "Type to confirm", "Result"],
             ),
-            Job::Decide {
+            BulkDialogPurpose::Decide {
                 id,
-                verdict: Verdict::Approve,
+                verdict: ApprovalVerdict::Approve,
                 ..
             } => (
                 format!("Approve plan {id}"),
                 &["Request", "Type to confirm", "Result"],
             ),
-            Job::Decide {
+            BulkDialogPurpose::Decide {
                 id,
-                verdict: Verdict::Refuse,
+                verdict: ApprovalVerdict::Refuse,
                 ..
             } => (
                 format!("Refuse plan {id}"),
                 &["Request", "Reason", "Result"],
             ),
-            Job::Decide {
+            BulkDialogPurpose::Decide {
                 id,
-                verdict: Verdict::Withdraw,
+                verdict: ApprovalVerdict::Withdraw,
                 ..
             } => (
                 format!("Withdraw plan {id}"),
@@ -52,74 +54,95 @@ impl Group {
         (format!("{title} ·"), Role::Dialog, names)
     }
 
-    pub(in crate::dialog) fn page(&self, steps: &Steps, world: &World, now: Now) -> Vec<Line> {
+    pub(in crate::dialog) fn page(
+        &self,
+        steps: &DialogWizardState,
+        world: &ConsoleData,
+        now: Now,
+    ) -> Vec<Line> {
         match (&steps.phase, &self.job, &self.phrase) {
-            (Phase::Preparing, Job::Finish { .. }, _) => vec![
+            (DialogPhase::Preparing, BulkDialogPurpose::Finish { .. }, _) => vec![
                 Line::plain("Asking the provider about each payment."),
                 Line::new(Role::Info, self.progress.to_string()),
                 Line::new(Role::Dim, "No payment is changed. Esc cancels."),
             ],
-            (Phase::Preparing, Job::Decide { .. }, _) => {
+            (DialogPhase::Preparing, BulkDialogPurpose::Decide { .. }, _) => {
                 vec![Line::plain("Reading the approval requests.")]
             }
             (
-                Phase::Plan,
-                Job::Finish {
+                DialogPhase::Plan,
+                BulkDialogPurpose::Finish {
                     plan: Some(plan),
                     gaps,
                     ..
                 },
                 _,
-            ) => [plan_page(plan, gaps, now), setup_notes::lines(world)].concat(),
+            ) => [
+                bulk_plan_page_lines(plan, gaps, now),
+                setup_notes::configuration_caveat_lines(world),
+            ]
+            .concat(),
             (
-                Phase::Plan,
-                Job::Decide {
+                DialogPhase::Plan,
+                BulkDialogPurpose::Decide {
                     id,
                     review: Some(review),
                     ..
                 },
                 _,
-            ) => [review_page(id, review), setup_notes::lines(world)].concat(),
-            (Phase::Reason, ..) => [self.totals(), steps.form.lines(&world.setup.context)].concat(),
-            (Phase::Phrase, _, Some(phrase)) => {
-                let does = if self.is_review() {
+            ) => [
+                approval_review_page_lines(id, review),
+                setup_notes::configuration_caveat_lines(world),
+            ]
+            .concat(),
+            (DialogPhase::Reason, ..) => {
+                [self.totals_lines(), steps.form.lines(&world.setup.context)].concat()
+            }
+            (DialogPhase::Phrase, _, Some(phrase)) => {
+                let does = if self.is_approval_review() {
                     "approves"
                 } else if self.needs_approval() {
                     "asks an approver for"
                 } else {
                     "starts"
                 };
-                let shown = Line::new(Role::Phrase, format!("   {}", phrase.shown()));
+                let shown = Line::new(Role::Phrase, format!("   {}", phrase.display_text()));
                 let asks =
                     "To confirm, type the environment, the number of payments and the totals:";
                 [
-                    self.totals(),
-                    steps.phrase_lines(asks, (phrase, shown), does, now).into(),
+                    self.totals_lines(),
+                    steps
+                        .confirmation_prompt_lines(asks, (phrase, shown), does, now)
+                        .into(),
                 ]
                 .concat()
             }
-            (Phase::Acting, ..) => self.running(steps.wish),
-            (Phase::Awaiting, ..) => self.awaiting_page(world),
-            (Phase::Result, ..) => self.result(world),
+            (DialogPhase::Acting, ..) => self.progress_page(steps.wish),
+            (DialogPhase::Awaiting, ..) => self.awaiting_approval_page(world),
+            (DialogPhase::Result, ..) => self.result_page(world),
             _ => Vec::new(),
         }
     }
 
-    /// Returns the totals that stand above a form.
-    fn totals(&self) -> Vec<Line> {
+    /// Returns the lines with the plan's totals, which are shown above a form.
+    fn totals_lines(&self) -> Vec<Line> {
         let subtotals = match &self.job {
-            Job::Finish { plan, .. } => plan.as_ref().map(|plan| plan.summary().planned.clone()),
-            Job::Decide { review, .. } => review.as_ref().map(Review::subtotals),
+            BulkDialogPurpose::Finish { plan, .. } => {
+                plan.as_ref().map(|plan| plan.summary().planned.clone())
+            }
+            BulkDialogPurpose::Decide { review, .. } => {
+                review.as_ref().map(ApprovalReview::subtotals)
+            }
         };
-        let mut lines = rows(&subtotals.unwrap_or_default());
+        let mut lines = subtotal_lines(&subtotals.unwrap_or_default());
         lines.push(Line::empty());
         lines
     }
 
     /// Returns the line that the operator sends to an approver.
-    pub(super) fn message_for_approver(&self, world: &World) -> Option<String> {
+    pub(super) fn message_for_approver(&self, world: &ConsoleData) -> Option<String> {
         let (awaiting, plan) = (self.awaiting.as_ref()?, self.plan()?);
-        let (count, money) = plan.summary().total();
+        let (count, money) = plan.summary().planned_count_and_amount();
         let payments = if count == 1 { "payment" } else { "payments" };
         Some(format!(
             "Please approve my plan to resume {count} {payments} ({money}) on {}, {}. Open \
@@ -130,35 +153,39 @@ impl Group {
         ))
     }
 
-    fn awaiting_page(&self, world: &World) -> Vec<Line> {
+    fn awaiting_approval_page(&self, world: &ConsoleData) -> Vec<Line> {
         let Some((awaiting, message)) =
             self.awaiting.as_ref().zip(self.message_for_approver(world))
         else {
             return Vec::new();
         };
-        let approver = awaiting.approved().find_map(|one| one.decided_by.as_ref());
-        let until = awaiting.requests().map(|one| one.expires_at).min();
+        let approver = awaiting
+            .unused_granted_approvals()
+            .find_map(|one| one.decided_by.as_ref());
+        let until = awaiting.approval_requests().map(|one| one.expires_at).min();
         let status = match (approver, until) {
             (Some(approver), _) => format!(
                 "{approver} has approved {} of {}.",
-                awaiting.approved().count(),
-                awaiting.requests().count()
+                awaiting.unused_granted_approvals().count(),
+                awaiting.approval_requests().count()
             ),
-            (None, Some(until)) => format!("The request is open until {}.", clock(until)),
+            (None, Some(until)) => {
+                format!("The request is open until {}.", format_time_of_day(until))
+            }
             (None, None) => String::new(),
         };
         let mut lines = vec![
-            Line::new(Role::Write, " WAITING FOR AN APPROVER ").then(format!("  {status}")),
+            Line::new(Role::Write, " WAITING FOR AN APPROVER ").append_plain(format!("  {status}")),
             Line::empty(),
             Line::plain("Send this to an approver (")
-                .and(Role::Key, "y")
-                .then(" copies it):"),
+                .append_styled(Role::Key, "y")
+                .append_plain(" copies it):"),
             Line::empty(),
             Line::new(Role::Heading, format!("   {message}")),
             Line::empty(),
             Line::plain("Leave this console open. The run starts when the approval arrives."),
         ];
-        if matches!(world.setup.second, SecondOperator::Free(_)) {
+        if matches!(world.setup.second, DemoApproverConsole::Free(_)) {
             let practice =
                 " i Practising alone? Press q, and type :second to open the approver's console.";
             lines.push(Line::new(Role::Info, practice));
@@ -166,66 +193,76 @@ impl Group {
         lines
     }
 
-    fn activity(&self) -> &'static str {
+    fn progress_banner_label(&self) -> &'static str {
         match &self.job {
-            Job::Finish { .. } if self.is_requesting() => " SENDING THE REQUEST ",
-            Job::Decide {
-                verdict: Verdict::Approve,
+            BulkDialogPurpose::Finish { .. } if self.is_only_requesting_approval() => {
+                " SENDING THE REQUEST "
+            }
+            BulkDialogPurpose::Decide {
+                verdict: ApprovalVerdict::Approve,
                 ..
             } => " APPROVING ",
-            Job::Finish { .. } | Job::Decide { .. } => " RUNNING ",
+            BulkDialogPurpose::Finish { .. } | BulkDialogPurpose::Decide { .. } => " RUNNING ",
         }
     }
 
-    fn running(&self, wish: Wish) -> Vec<Line> {
+    fn progress_page(&self, wish: StopRequest) -> Vec<Line> {
         let note = match wish {
-            Wish::GoOn => Line::new(
+            StopRequest::GoOn => Line::new(
                 Role::Dim,
                 "Esc stops after the current batch. Nothing that was sent is undone.",
             ),
-            Wish::Stop => Line::new(
+            StopRequest::Stop => Line::new(
                 Role::Caution,
                 " ! The run stops after this batch. Press Esc again to quit.",
             ),
-            Wish::Leave => Line::new(
+            StopRequest::Leave => Line::new(
                 Role::Caution,
                 " ! Quit the console? This batch ends first, and the other payments stay as they are. Press Esc to stay or Q to quit.",
             ),
         };
-        let bar = Line::new(Role::Write, self.activity()).then(format!("  {}", self.progress));
-        let has_problems = self.counts().keys().any(|status| status.needs_attention());
-        let tally = self.tally().into_iter().filter(|_| has_problems);
+        let bar = Line::new(Role::Write, self.progress_banner_label())
+            .append_plain(format!("  {}", self.progress));
+        let has_problems = self
+            .counts_by_status()
+            .keys()
+            .any(|status| status.needs_attention());
+        let tally = self
+            .status_count_lines()
+            .into_iter()
+            .filter(|_| has_problems);
         [bar, note].into_iter().chain(tally).collect()
     }
 
-    fn tally(&self) -> Vec<Line> {
-        let counts = self.counts().into_iter();
+    fn status_count_lines(&self) -> Vec<Line> {
+        let counts = self.counts_by_status().into_iter();
         counts
             .map(|(status, count)| {
-                Line::new(Role::Heading, format!("{count:>6}  ")).and(role(status), status.label())
+                Line::new(Role::Heading, format!("{count:>6}  "))
+                    .append_styled(status_style_role(status), status.label())
             })
             .collect()
     }
 
-    fn result(&self, world: &World) -> Vec<Line> {
-        let counts = self.counts();
+    fn result_page(&self, world: &ConsoleData) -> Vec<Line> {
+        let counts = self.counts_by_status();
         let is_complete = self.results.len() == self.progress.all;
         let mut lines = vec![match &self.failure {
             Some(why) => Line::new(
                 Role::Unknown,
                 format!(" ? The run ended early: {why} The audit log (tab 8) shows what was done."),
             ),
-            None if is_complete && counts.keys().eq([&Status::Done]) => {
+            None if is_complete && counts.keys().eq([&PlanStepStatus::Done]) => {
                 Line::new(Role::Good, "ok DONE. ")
-                    .then("Every payment was changed and then verified.")
+                    .append_plain("Every payment was changed and then verified.")
             }
-            None if is_complete && counts.keys().eq([&Status::Approved]) => {
-                Line::new(Role::Good, "ok APPROVED. ").then("You have nothing more to do.")
+            None if is_complete && counts.keys().eq([&PlanStepStatus::Approved]) => {
+                Line::new(Role::Good, "ok APPROVED. ").append_plain("You have nothing more to do.")
             }
-            None if counts.contains_key(&Status::Withdrawn) => {
+            None if counts.contains_key(&PlanStepStatus::Withdrawn) => {
                 Line::new(Role::Heading, "The request is withdrawn.")
             }
-            None if is_complete && !counts.contains_key(&Status::NotAttempted) => {
+            None if is_complete && !counts.contains_key(&PlanStepStatus::NotAttempted) => {
                 Line::new(Role::Heading, "The run has ended.")
             }
             None => Line::new(
@@ -233,10 +270,10 @@ impl Group {
                 " ! The run stopped. Press n to continue with the rest.",
             ),
         }];
-        lines.extend(self.tally());
-        let next = if counts.contains_key(&Status::Approved) && self.is_review() {
+        lines.extend(self.status_count_lines());
+        let next = if counts.contains_key(&PlanStepStatus::Approved) && self.is_approval_review() {
             Some("The run starts by itself in the console of the plan's author.")
-        } else if counts.contains_key(&Status::Done) {
+        } else if counts.contains_key(&PlanStepStatus::Done) {
             Some("Press e to write the incident report, or Enter to see what is left.")
         } else {
             None
@@ -245,7 +282,7 @@ impl Group {
         let not_attempted = self
             .results
             .iter()
-            .find(|report| report.result.status == Status::NotAttempted);
+            .find(|report| report.result.status == PlanStepStatus::NotAttempted);
         lines.extend(
             not_attempted.map(|report| Line::plain(format!("   {}", report.result.detail))),
         );
@@ -254,57 +291,60 @@ impl Group {
             .iter()
             .filter(|report| report.result.status.needs_attention())
             .collect();
-        problems.sort_by_key(|report| !report.result.status.stops_the_run());
+        problems.sort_by_key(|report| !report.result.status.stops_plan_execution());
         let problems = problems.iter().map(|report| {
             format!(
                 "{}  {}: {}",
-                world.name_of(&report.id),
+                world.payment_display_label(&report.id),
                 report.result.status.label(),
                 report.result.detail
             )
         });
-        lines.extend(named(&problems.collect::<Vec<_>>(), Role::Normal));
+        lines.extend(truncated_list_lines(
+            &problems.collect::<Vec<_>>(),
+            Role::Normal,
+        ));
         lines
     }
 }
 
-fn role(status: Status) -> Role {
+fn status_style_role(status: PlanStepStatus) -> Role {
     match status {
-        Status::Done | Status::Approved => Role::Good,
-        Status::WaitingForService
-        | Status::AwaitingApproval
-        | Status::Refused
-        | Status::Withdrawn => Role::Info,
-        Status::Skipped | Status::NotAttempted => Role::Caution,
-        Status::CommandFailed | Status::Contradicted => Role::Critical,
-        Status::NotKnown => Role::Unknown,
+        PlanStepStatus::Done | PlanStepStatus::Approved => Role::Good,
+        PlanStepStatus::WaitingForService
+        | PlanStepStatus::AwaitingApproval
+        | PlanStepStatus::Refused
+        | PlanStepStatus::Withdrawn => Role::Info,
+        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => Role::Caution,
+        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => Role::Critical,
+        PlanStepStatus::NotKnown => Role::Unknown,
     }
 }
 
-fn rows(subtotals: &[Subtotal]) -> Vec<Line> {
+fn subtotal_lines(subtotals: &[Subtotal]) -> Vec<Line> {
     subtotals
         .iter()
-        .map(|subtotal| Line::new(Role::Heading, subtotal.row()))
+        .map(|subtotal| Line::new(Role::Heading, subtotal.table_row()))
         .collect()
 }
 
-/// Lists the first of these sentences, and counts the others.
-fn named(sentences: &[String], role: Role) -> Vec<Line> {
+/// Returns one line for each sentence, up to `MAX_PROBLEMS_LISTED`, and then a line that counts the rest.
+fn truncated_list_lines(sentences: &[String], role: Role) -> Vec<Line> {
     let mut lines: Vec<Line> = sentences
         .iter()
-        .take(NAMED)
+        .take(MAX_PROBLEMS_LISTED)
         .map(|sentence| Line::new(role, format!("   {sentence}")))
         .collect();
-    if sentences.len() > NAMED {
+    if sentences.len() > MAX_PROBLEMS_LISTED {
         lines.push(Line::new(
             Role::Dim,
-            format!("   and {} more", sentences.len() - NAMED),
+            format!("   and {} more", sentences.len() - MAX_PROBLEMS_LISTED),
         ));
     }
     lines
 }
 
-fn exceptions(summary: &Summary) -> Vec<Line> {
+fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
     let heading = summary
         .exceptions
         .first()
@@ -312,11 +352,11 @@ fn exceptions(summary: &Summary) -> Vec<Line> {
     let rows = summary
         .exceptions
         .iter()
-        .map(|subtotal| Line::plain(subtotal.row()));
+        .map(|subtotal| Line::plain(subtotal.table_row()));
     heading.into_iter().chain(rows).collect()
 }
 
-fn examples(summary: &Summary) -> Vec<Line> {
+fn exclusion_reason_lines(summary: &PlanSummary) -> Vec<Line> {
     let examples: Vec<String> = summary
         .exceptions
         .iter()
@@ -330,16 +370,18 @@ fn examples(summary: &Summary) -> Vec<Line> {
             Line::empty(),
             Line::new(Role::Heading, "WHY SOME ARE LEFT OUT"),
         ],
-        named(&examples, Role::Dim),
+        truncated_list_lines(&examples, Role::Dim),
     ]
     .concat()
 }
 
-fn approval_rows(reasons: &[String]) -> impl Iterator<Item = Line> {
-    reasons.iter().map(|why| row("NEEDS APPROVAL", why))
+fn approval_reason_lines(reasons: &[String]) -> impl Iterator<Item = Line> {
+    reasons
+        .iter()
+        .map(|why| labelled_row("NEEDS APPROVAL", why))
 }
 
-fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
+fn bulk_plan_page_lines(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
     let summary = plan.summary();
     let mut lines = vec![if plan.steps().is_empty() {
         Line::new(
@@ -347,16 +389,16 @@ fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
             " ! None of these payments can be marked as paid or as failed now.",
         )
     } else {
-        Line::new(Role::Heading, "WHAT WILL HAPPEN").and(
+        Line::new(Role::Heading, "WHAT WILL HAPPEN").append_styled(
             Role::Dim,
             format!(
                 "   start within {}",
-                format_duration(until(plan.expires_at(), now.0))
+                format_duration(time_until(plan.expires_at(), now.0))
             ),
         )
     }];
-    lines.extend(rows(&summary.planned));
-    lines.extend(exceptions(summary));
+    lines.extend(subtotal_lines(&summary.planned));
+    lines.extend(excluded_payment_total_lines(summary));
     if !gaps.is_empty() {
         lines.push(Line::new(
             Role::Unknown,
@@ -368,43 +410,46 @@ fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
     }
     if !plan.steps().is_empty() {
         lines.push(Line::empty());
-        lines.extend(approval_rows(&summary.reasons_for_approval));
+        lines.extend(approval_reason_lines(&summary.reasons_for_approval));
         lines.extend(summary.command.iter().map(|command| {
-            row(
+            labelled_row(
                 "YOUR COMMAND",
                 format!("runs for each, starting with: {command}"),
             )
         }));
         lines.extend([
-            row(
+            labelled_row(
                 "EACH PAYMENT",
                 "is looked up again, locked, logged and verified",
             ),
-            row("THE FIRST", "runs alone and is checked against the rules"),
-            row(
+            labelled_row("THE FIRST", "runs alone and is checked against the rules"),
+            labelled_row(
                 "THE RUN STOPS ON",
                 "a change that cannot be verified, or Esc",
             ),
-            row(WILL_NOT_HAPPEN, "no charge, no refund, nothing deleted"),
-            row(
+            labelled_row(
+                WILL_NOT_HAPPEN_HEADING,
+                "no charge, no refund, nothing deleted",
+            ),
+            labelled_row(
                 "CANNOT BE UNDONE",
                 "a resumed payment stays as it is marked",
             ),
         ]);
     }
-    lines.extend(examples(summary));
-    lines.extend(named(gaps, Role::Unknown));
+    lines.extend(exclusion_reason_lines(summary));
+    lines.extend(truncated_list_lines(gaps, Role::Unknown));
     lines
 }
 
-fn review_page(id: &PlanId, review: &Review) -> Vec<Line> {
+fn approval_review_page_lines(id: &PlanId, review: &ApprovalReview) -> Vec<Line> {
     let Some(first) = review.requests.first() else {
         return vec![Line::plain(
             "This plan has no approval requests from the last day.",
         )];
     };
     let mut lines = vec![
-        row(
+        labelled_row(
             "REQUESTED BY",
             format!(
                 "{} (database role {}), ticket {}",
@@ -413,43 +458,43 @@ fn review_page(id: &PlanId, review: &Review) -> Vec<Line> {
                 first.ticket.as_deref().unwrap_or("none")
             ),
         ),
-        row("REASON", id.untagged(&first.reason)),
+        labelled_row("REASON", id.strip_from_reason(&first.reason)),
     ];
-    lines.extend(approval_rows(&review.reasons_for_approval()));
+    lines.extend(approval_reason_lines(&review.reasons_for_approval()));
     lines.push(Line::empty());
-    if let Some(missing) = review.missing() {
+    if let Some(missing) = review.missing_request_count() {
         let text = format!(" ! {missing} payments of this plan have no request yet.");
         lines.push(Line::new(Role::Caution, text));
     }
-    if review.waiting().next().is_some() {
-        lines.push(Line::new(Role::Heading, "WHAT WILL HAPPEN").and(
+    if review.waiting_requests().next().is_some() {
+        lines.push(Line::new(Role::Heading, "WHAT WILL HAPPEN").append_styled(
             Role::Dim,
             "   approving reads each charge at the provider again",
         ));
-        lines.extend(rows(&review.subtotals()));
+        lines.extend(subtotal_lines(&review.subtotals()));
     } else {
-        lines.push(row(
+        lines.push(labelled_row(
             "STATE",
             format!("nothing is waiting; {}", first.outcome_text()),
         ));
     }
-    lines.extend(review.command().map(|command| {
-        row(
+    lines.extend(review.first_planned_command().map(|command| {
+        labelled_row(
             "A COMMAND",
             format!("runs for each, starting with: {command}"),
         )
     }));
-    if let Some(stated) = review.stated() {
+    if let Some(stated) = review.requester_summary() {
         if stated.planned != review.subtotals() {
             lines.push(
                 Line::new(Role::Heading, "THE WHOLE PLAN")
-                    .and(Role::Dim, "   as its author saw it"),
+                    .append_styled(Role::Dim, "   as its author saw it"),
             );
             let planned = stated.planned.iter();
-            lines.extend(planned.map(|subtotal| Line::plain(subtotal.row())));
+            lines.extend(planned.map(|subtotal| Line::plain(subtotal.table_row())));
         }
-        lines.extend(exceptions(stated));
-        lines.extend(examples(stated));
+        lines.extend(excluded_payment_total_lines(stated));
+        lines.extend(exclusion_reason_lines(stated));
     }
     lines
 }

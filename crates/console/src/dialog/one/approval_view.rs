@@ -1,70 +1,74 @@
 //! Draws the approval steps: a plan's approval state, the request, and what to do next.
 
-use super::One;
-use super::view::{describe_plan, expiry};
-use crate::dialog::second::{Answering, PlanGoal, Second};
-use crate::dialog::steps::row;
-use crate::texts::NEEDS_APPROVAL;
+use super::SingleRecordDialog;
+use super::view::{describe_plan, plan_expiry_line};
+use crate::dialog::second::{ApprovalReview, DialogApprovalState, PlanDialogIntent};
+use crate::dialog::steps::labelled_row;
+use crate::texts::NEEDS_APPROVAL_NOTICE;
 use crate::ui::{Line, Role};
-use guard::approval::{ApprovalProgress, ApprovalRequest, ApprovalState, Need};
+use guard::approval::{ApprovalNeed, ApprovalProgress, ApprovalRequest, ApprovalState};
 use guard::plan::OperatorInput;
-use guard::plan::{Plan, Refused};
+use guard::plan::{Plan, StepRefusal};
 use payments::policy::Context;
 use payments::record::Record;
-use payments::time::{Now, clock};
+use payments::time::{Now, format_time_of_day};
 
-fn indented(text: impl AsRef<str>) -> Line {
+fn indented_line(text: impl AsRef<str>) -> Line {
     Line::plain(format!("   {}", text.as_ref()))
 }
 
 /// Returns the approval state of the operator's own plan. It is shown first, above the plan.
-pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
+pub fn approval_status_lines(standing: &ApprovalProgress) -> Vec<Line> {
     let mut lines = match standing {
         ApprovalProgress::NotNeeded => return Vec::new(),
         ApprovalProgress::ToAsk { why, last } => {
-            let mut lines =
-                vec![Line::new(Role::Caution, format!(" ! {NEEDS_APPROVAL} ")).then(why.clone())];
+            let mut lines = vec![
+                Line::new(Role::Caution, format!(" ! {NEEDS_APPROVAL_NOTICE} "))
+                    .append_plain(why.clone()),
+            ];
             if let Some(last) = last {
-                lines.push(indented(format!(
+                lines.push(indented_line(format!(
                     "Previous request {}: {}. {}",
                     last.number,
                     last.outcome_text(),
-                    last.next_step_text()
+                    last.advice_for_requester()
                 )));
             }
             lines
         }
         ApprovalProgress::Waits(request) => {
             let mut lines = vec![
-                Line::new(Role::Info, " i ").then(format!(
+                Line::new(Role::Info, " i ").append_plain(format!(
                     "{} {}.",
                     request.number,
                     request.outcome_text()
                 )),
-                indented(format!(
+                indented_line(format!(
                     "The approver types :approve {} or opens tab 8. {}",
-                    request.plan_hash.short(),
-                    request.next_step_text()
+                    request.plan_hash.short_plan_hash(),
+                    request.advice_for_requester()
                 )),
             ];
             lines.push(match request.break_glass_from {
-                Some(from) => Line::plain("   ").and(Role::Key, "b").then(format!(
-                    "  from {}: act without approval in an incident. This is logged in red.",
-                    clock(from)
-                )),
-                None => {
-                    indented("Break-glass is not available, so this plan must wait for approval.")
-                }
+                Some(from) => Line::plain("   ")
+                    .append_styled(Role::Key, "b")
+                    .append_plain(format!(
+                        "  from {}: act without approval in an incident. This is logged in red.",
+                        format_time_of_day(from)
+                    )),
+                None => indented_line(
+                    "Break-glass is not available, so this plan must wait for approval.",
+                ),
             });
             lines.push(
                 Line::plain("   ")
-                    .and(Role::Key, "w")
-                    .then("  opens the request, where you can withdraw it."),
+                    .append_styled(Role::Key, "w")
+                    .append_plain("  opens the request, where you can withdraw it."),
             );
             lines
         }
         ApprovalProgress::Approved(request) => {
-            vec![Line::new(Role::Good, "ok ").then(format!(
+            vec![Line::new(Role::Good, "ok ").append_plain(format!(
                 "{} {}.",
                 request.number,
                 request.outcome_text()
@@ -76,49 +80,55 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
 }
 
 /// Returns the lines below the operator's own plan: the effect of Enter, and the expiry.
-pub fn onward_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<Line> {
+pub fn plan_footer_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<Line> {
     match standing {
-        ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_) => vec![expiry(plan, now)],
+        ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_) => {
+            vec![plan_expiry_line(plan, now)]
+        }
         ApprovalProgress::ToAsk { .. } => vec![
             Line::new(Role::Key, "Enter")
-                .then(" asks for your reason, then for approval. Asking changes nothing."),
-            expiry(plan, now),
+                .append_plain(" asks for your reason, then for approval. Asking changes nothing."),
+            plan_expiry_line(plan, now),
         ],
         ApprovalProgress::Waits(_) => {
             vec![
                 Line::new(Role::Key, "Enter")
-                    .then(" closes this page. The plan keeps waiting for approval."),
+                    .append_plain(" closes this page. The plan keeps waiting for approval."),
             ]
         }
     }
 }
 
-/// Returns the operator's newest request for the record, shown beside a refused plan.
-pub fn last_lines(second: &Second) -> Vec<Line> {
+/// Returns the lines about the operator's newest approval request for the record, which are shown beside a refused
+/// plan.
+pub fn last_approval_request_lines(second: &DialogApprovalState) -> Vec<Line> {
     match second {
-        Second::Last(request) => vec![
+        DialogApprovalState::Last(request) => vec![
             Line::empty(),
-            Line::new(Role::Info, " i ").then(format!(
+            Line::new(Role::Info, " i ").append_plain(format!(
                 "{}: {}.",
                 request.number,
                 request.outcome_text()
             )),
-            indented(request.next_step_text()),
+            indented_line(request.advice_for_requester()),
         ],
-        Second::Nobody | Second::Own(_) | Second::Reading(_) => Vec::new(),
+        DialogApprovalState::Nobody
+        | DialogApprovalState::Own(_)
+        | DialogApprovalState::Reading(_) => Vec::new(),
     }
 }
 
-/// Returns the warning above the break-glass steps.
-pub fn glass_lines(one: &One) -> Vec<Line> {
-    let (PlanGoal::BreakGlass, Second::Own(ApprovalProgress::Waits(request))) =
+/// Returns the warning that is shown above the form for acting without approval (break-glass).
+pub fn break_glass_warning_lines(one: &SingleRecordDialog) -> Vec<Line> {
+    let (PlanDialogIntent::BreakGlass, DialogApprovalState::Own(ApprovalProgress::Waits(request))) =
         (one.way, &one.second)
     else {
         return Vec::new();
     };
     vec![
-        Line::new(Role::Critical, "!! BREAK GLASS  Nobody approved this.")
-            .then(" You are about to mark the payment as paid, based only on your own look-up."),
+        Line::new(Role::Critical, "!! BREAK GLASS  Nobody approved this.").append_plain(
+            " You are about to mark the payment as paid, based only on your own look-up.",
+        ),
         Line::new(
             Role::Critical,
             format!(
@@ -132,104 +142,119 @@ pub fn glass_lines(one: &One) -> Vec<Line> {
 }
 
 /// Shows exactly what is sent to the approver.
-pub fn send_lines(input: &OperatorInput, plan: &Plan, context: &Context, now: Now) -> Vec<Line> {
-    let short = plan.hash().short();
+pub fn approval_request_preview_lines(
+    input: &OperatorInput,
+    plan: &Plan,
+    context: &Context,
+    now: Now,
+) -> Vec<Line> {
+    let short = plan.hash().short_plan_hash();
     let (reason, ticket) = (input.reason.trim(), input.ticket.trim());
     vec![
-        Line::new(Role::Heading, "NOTHING IS CHANGED.").then(format!(
+        Line::new(Role::Heading, "NOTHING IS CHANGED.").append_plain(format!(
             " The approver receives all of plan {short}, exactly as you read it, with"
         )),
-        row("YOUR REASON", reason),
-        row("YOUR TICKET", ticket),
-        row(
+        labelled_row("YOUR REASON", reason),
+        labelled_row("YOUR TICKET", ticket),
+        labelled_row(
             "WHO CAN APPROVE",
             format!(
                 "an approver with their own database user; never {} or database user {}",
                 context.operator, context.role
             ),
         ),
-        row(
+        labelled_row(
             "WHAT THEY DO",
             "read the plan, look up the payment themselves, and approve or refuse",
         ),
-        row(
+        labelled_row(
             "TIME LIMIT",
             "the approver has 30 minutes to decide, unless your database sets another limit",
         ),
-        row(
+        labelled_row(
             "AFTER APPROVAL",
             "look the payment up again and act within 2 minutes (the default limit)",
         ),
         Line::empty(),
         Line::new(Role::Key, "Enter")
-            .then(" sends the request, after rereading the record. Esc cancels."),
-        expiry(plan, now),
+            .append_plain(" sends the request, after rereading the record. Esc cancels."),
+        plan_expiry_line(plan, now),
     ]
 }
 
 /// Shows an approval request: the requester, the reason, the available decisions and the whole
 /// plan.
-pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
+pub fn approval_request_lines(answering: &ApprovalReview, context: &Context) -> Vec<Line> {
     let request = &answering.request;
     let mut lines = vec![
-        Line::new(role_of(request.state), sign_of(request.state))
-            .and(
-                role_of(request.state),
-                format!(
-                    "{} {}. ",
-                    request.number,
-                    request.state.as_str().to_uppercase()
-                ),
-            )
-            .then(format!("{}: {}.", what_of(request), request.outcome_text())),
-        row(
+        Line::new(
+            approval_state_style_role(request.state),
+            approval_state_marker(request.state),
+        )
+        .append_styled(
+            approval_state_style_role(request.state),
+            format!(
+                "{} {}. ",
+                request.number,
+                request.state.as_str().to_uppercase()
+            ),
+        )
+        .append_plain(format!(
+            "{}: {}.",
+            action_and_amount_text(request),
+            request.outcome_text()
+        )),
+        labelled_row(
             "ASKED BY",
             format!(
                 "{} (database user {})",
                 request.operator, request.session_user
             ),
         ),
-        row("REASON", request.reason.clone()),
-        row(
+        labelled_row("REASON", request.reason.clone()),
+        labelled_row(
             "TICKET",
             request.ticket.clone().unwrap_or_else(|| "none".to_owned()),
         ),
     ];
     if request.state == ApprovalState::Waiting {
-        lines.push(row("YOUR LOOK-UP", answering.looked_up.clone()));
-        lines.extend(answers(answering, context));
+        lines.push(labelled_row("YOUR LOOK-UP", answering.looked_up.clone()));
+        lines.extend(approve_or_refuse_key_lines(answering, context));
     } else {
-        lines.push(indented(if request.is_of(context) {
-            request.next_step_text()
-        } else {
-            "This request can no longer be approved or refused."
-        }));
+        lines.push(indented_line(
+            if request.is_from_current_operator(context) {
+                request.advice_for_requester()
+            } else {
+                "This request can no longer be approved or refused."
+            },
+        ));
     }
     lines.push(Line::empty());
     match &request.plan {
         None => lines.push(
             Line::new(Role::Unknown, " ? NOT KNOWN")
-                .then("  The plan cannot be read, so it cannot be approved."),
+                .append_plain("  The plan cannot be read, so it cannot be approved."),
         ),
         Some(plan) => {
             lines.extend(describe_plan(&plan.hash, &plan.promises, &plan.wording));
-            if let Need::Yes(why) = &plan.need {
-                lines.push(row("WHY IT NEEDS APPROVAL", why.clone()));
+            if let ApprovalNeed::Yes(why) = &plan.need {
+                lines.push(labelled_row("WHY IT NEEDS APPROVAL", why.clone()));
             }
-            lines.extend(record_lines(&plan.record));
+            lines.extend(record_summary_lines(&plan.record));
         }
     }
-    lines.push(row("PLAN HASH", request.plan_hash.to_string()));
+    lines.push(labelled_row("PLAN HASH", request.plan_hash.to_string()));
     lines
 }
 
-fn answers(answering: &Answering, context: &Context) -> Vec<Line> {
+fn approve_or_refuse_key_lines(answering: &ApprovalReview, context: &Context) -> Vec<Line> {
     let request = &answering.request;
-    let off = |line: Line, refused: &Refused| {
-        line.and(Role::Caution, "  off: ").then(refused.to_string())
+    let off = |line: Line, refused: &StepRefusal| {
+        line.append_styled(Role::Caution, "  off: ")
+            .append_plain(refused.to_string())
     };
     let key = |key: &str, does: &str| {
-        Line::new(Role::Key, format!("{key}  ")).and(Role::Heading, does.to_owned())
+        Line::new(Role::Key, format!("{key}  ")).append_styled(Role::Heading, does.to_owned())
     };
     let yes = key("A", "approve");
     let no = key("R", "refuse");
@@ -237,29 +262,29 @@ fn answers(answering: &Answering, context: &Context) -> Vec<Line> {
         && yes == no
     {
         let mut lines = vec![off(key("A R", "approve, refuse"), no)];
-        if request.is_of(context) && answering.back.is_none() {
-            lines.push(key("w", "withdraw").then("  then press Enter"));
+        if request.is_from_current_operator(context) && answering.back.is_none() {
+            lines.push(key("w", "withdraw").append_plain("  then press Enter"));
         }
         return lines;
     }
     vec![
         match &answering.yes {
-            Ok(_) => yes.then("  then type the confirmation phrase"),
+            Ok(_) => yes.append_plain("  then type the confirmation phrase"),
             Err(refused) => off(yes, refused),
         },
         match &answering.no {
-            None => no.then("   then press Enter; a reason is optional"),
+            None => no.append_plain("   then press Enter; a reason is optional"),
             Some(refused) => off(no, refused),
         },
     ]
 }
 
-fn record_lines(record: &Record) -> Vec<Line> {
+fn record_summary_lines(record: &Record) -> Vec<Line> {
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".to_owned());
     vec![
-        row("RECORD", record.id.to_string()),
-        row("AMOUNT", or(record.money.as_ref().map(ToString::to_string))),
-        row(
+        labelled_row("RECORD", record.id.to_string()),
+        labelled_row("AMOUNT", or(record.money.as_ref().map(ToString::to_string))),
+        labelled_row(
             "PAYMENT",
             format!(
                 "{} ({}), order {}",
@@ -268,28 +293,28 @@ fn record_lines(record: &Record) -> Vec<Line> {
                 or(record.order.as_ref().map(ToString::to_string))
             ),
         ),
-        row(
+        labelled_row(
             "STATE WHEN REQUESTED",
             format!(
                 "{}, stuck at {}, attempt {}, version {}",
                 record.status,
                 or(record.recovery_point.as_ref().map(ToString::to_string)),
                 or(record.attempt.map(|attempt| attempt.0.to_string())),
-                record.version.short()
+                record.version.short_version_hash()
             ),
         ),
     ]
 }
 
-/// Describes the action and the amount that the database has for it.
-fn what_of(request: &ApprovalRequest) -> String {
+/// Describes the action of an approval request, with the amount that the database has for it.
+fn action_and_amount_text(request: &ApprovalRequest) -> String {
     match &request.money {
         Some(money) => format!("{} {money}", request.action),
         None => format!("{}, amount not known", request.action),
     }
 }
 
-fn sign_of(state: ApprovalState) -> &'static str {
+fn approval_state_marker(state: ApprovalState) -> &'static str {
     match state {
         ApprovalState::Waiting => " i ",
         ApprovalState::Approved | ApprovalState::Used => "ok ",
@@ -300,7 +325,7 @@ fn sign_of(state: ApprovalState) -> &'static str {
     }
 }
 
-fn role_of(state: ApprovalState) -> Role {
+fn approval_state_style_role(state: ApprovalState) -> Role {
     match state {
         ApprovalState::Waiting => Role::Info,
         ApprovalState::Approved | ApprovalState::Used => Role::Good,
@@ -312,14 +337,20 @@ fn role_of(state: ApprovalState) -> Role {
 }
 
 /// Returns the next steps after an approval request was made or decided.
-pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
+pub fn approval_next_step_lines(
+    way: PlanDialogIntent,
+    asked: Option<&ApprovalRequest>,
+) -> Vec<Line> {
     let lines: Vec<String> = match way {
-        PlanGoal::Ask => {
+        PlanDialogIntent::Ask => {
             let number = asked.map_or_else(
                 || "the request".to_owned(),
                 |request| request.number.to_string(),
             );
-            let hash = asked.map_or_else(|| "HASH".to_owned(), |request| request.plan_hash.short());
+            let hash = asked.map_or_else(
+                || "HASH".to_owned(),
+                |request| request.plan_hash.short_plan_hash(),
+            );
             vec![
                 format!(
                     "Ask an approver to type :approve {hash} in their console, or to open \
@@ -333,20 +364,20 @@ pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
                     .to_owned(),
             ]
         }
-        PlanGoal::Approve => {
+        PlanDialogIntent::Approve => {
             vec![
                 "Your approval changed nothing yet. The requester must look the payment up \
                  again and run the plan."
                     .to_owned(),
             ]
         }
-        PlanGoal::Refuse => {
+        PlanDialogIntent::Refuse => {
             vec!["The plan cannot be run now. The requester is notified.".to_owned()]
         }
-        PlanGoal::TakeBack => {
+        PlanDialogIntent::TakeBack => {
             vec!["The request can no longer be approved. You can make a new one.".to_owned()]
         }
-        PlanGoal::Act | PlanGoal::BreakGlass => Vec::new(),
+        PlanDialogIntent::Act | PlanDialogIntent::BreakGlass => Vec::new(),
     };
-    lines.iter().map(indented).collect()
+    lines.iter().map(indented_line).collect()
 }

@@ -1,40 +1,49 @@
 //! The result page, which shows each planned change beside its verification.
 
-use crate::dialog::second::PlanGoal;
-use crate::dialog::steps::Finished;
-use crate::sides::{Meant, sides};
+use crate::dialog::second::PlanDialogIntent;
+use crate::dialog::steps::FinishedAction;
+use crate::sides::{PlannedEffectExpectation, planned_vs_verified_lines};
 use crate::ui::{Line, Role};
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::promised_command;
-use guard::plan_line::{PlanLine, ReadBack};
+use guard::plan::planned_external_command;
+use guard::plan_line::{EffectCheckResult, PlanLine};
 use payments::environment::Environment;
 
-pub fn lines(
-    (way, request): (PlanGoal, Request),
+pub fn result_page_lines(
+    (way, request): (PlanDialogIntent, Request),
     title: &str,
-    finished: &Finished,
+    finished: &FinishedAction,
     promises: &[PlanLine],
     environment: &Environment,
     width: usize,
 ) -> Vec<Line> {
     let what = match way {
-        PlanGoal::Act => title,
-        PlanGoal::BreakGlass => "Resume without approval (break-glass)",
-        PlanGoal::Ask => "Approval requested",
-        PlanGoal::Approve => "Approved",
-        PlanGoal::Refuse => "Refused",
-        PlanGoal::TakeBack => "Withdrawn",
+        PlanDialogIntent::Act => title,
+        PlanDialogIntent::BreakGlass => "Resume without approval (break-glass)",
+        PlanDialogIntent::Ask => "Approval requested",
+        PlanDialogIntent::Approve => "Approved",
+        PlanDialogIntent::Refuse => "Refused",
+        PlanDialogIntent::TakeBack => "Withdrawn",
     };
-    let mut lines = vec![headline(what, finished, promises)];
-    if let Some(more) = consequence(&finished.outcome) {
+    let mut lines = vec![result_headline(what, finished, promises)];
+    if let Some(more) = advice_for_action_outcome(&finished.outcome) {
         lines.push(Line::plain(format!("   {more}")));
     }
-    lines.extend(finished.log_line());
+    lines.extend(finished.audit_log_line());
     lines.push(Line::empty());
     let done = matches!(finished.outcome, Outcome::Done { .. });
-    let meant = if done { Meant::Done } else { Meant::NotDone };
-    lines.extend(sides("PLANNED", &finished.read_back, meant, width));
+    let meant = if done {
+        PlannedEffectExpectation::Done
+    } else {
+        PlannedEffectExpectation::NotDone
+    };
+    lines.extend(planned_vs_verified_lines(
+        "PLANNED",
+        &finished.read_back,
+        meant,
+        width,
+    ));
     if let Some(trouble) = &finished.trouble {
         lines.push(Line::new(Role::Unknown, format!(" ? {trouble}")));
     }
@@ -55,10 +64,10 @@ pub fn lines(
     }
     lines.push(Line::empty());
     let closing = match (way, request) {
-        (PlanGoal::Act | PlanGoal::BreakGlass, _) => {
+        (PlanDialogIntent::Act | PlanDialogIntent::BreakGlass, _) => {
             format!(
                 "{}: writing is off again. It was enabled only for this action.",
-                environment.kind.band()
+                environment.kind.banner_label()
             )
         }
         _ => "Nothing was charged, and nothing about the payment was changed.".to_owned(),
@@ -79,12 +88,12 @@ pub fn lines(
     lines
 }
 
-fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
+fn result_headline(what: &str, finished: &FinishedAction, promises: &[PlanLine]) -> Line {
     let was_rejected = finished
         .read_back
         .iter()
-        .any(|(_, message)| matches!(message, ReadBack::No(_)));
-    let runs_command = promised_command(promises).is_some();
+        .any(|(_, message)| matches!(message, EffectCheckResult::No(_)));
+    let runs_command = planned_external_command(promises).is_some();
     let word = finished.outcome.as_str();
     let line = match &finished.outcome {
         Outcome::Done { .. } if was_rejected && runs_command => {
@@ -92,14 +101,16 @@ fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
                 Role::Critical,
                 "!! The decision was stored, but a step failed. ",
             )
-            .then("Read the lines below. The command is not run again without a new plan.");
+            .append_plain(
+                "Read the lines below. The command is not run again without a new plan.",
+            );
         }
         Outcome::Done { .. } if was_rejected => {
             return Line::new(
                 Role::Critical,
                 format!("!! {word}, but the record does not confirm it. "),
             )
-            .then(
+            .append_plain(
                 "Do not repeat the action. Read the lines below, then escalate (press a, then h).",
             );
         }
@@ -108,7 +119,7 @@ fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
                 || "not stored in the audit log".to_owned(),
                 |id| format!("log {id}"),
             );
-            Line::new(Role::Good, format!("ok {word}  ")).then(format!("{what}: {log}."))
+            Line::new(Role::Good, format!("ok {word}  ")).append_plain(format!("{what}: {log}."))
         }
         Outcome::Refused { .. } | Outcome::Conflict { .. } => {
             Line::new(Role::Caution, format!(" ! {word}  "))
@@ -118,12 +129,12 @@ fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
     match &finished.outcome {
         Outcome::Done { .. } => line,
         Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } => {
-            line.then(why.clone())
+            line.append_plain(why.clone())
         }
     }
 }
 
-fn consequence(outcome: &Outcome) -> Option<&'static str> {
+fn advice_for_action_outcome(outcome: &Outcome) -> Option<&'static str> {
     match outcome {
         Outcome::Done { .. } => None,
         Outcome::Refused { .. } => Some("Nothing was changed. Press n for a new plan."),

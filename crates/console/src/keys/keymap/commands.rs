@@ -21,30 +21,30 @@ pub enum Motion {
 pub enum RowCommand {
     /// Move the cursor or scroll.
     Move(Motion),
-    /// Open what is under the cursor; in the guard, the next step.
+    /// Open what is under the cursor. In the plan dialog, go to the next step.
     Enter,
     /// Go back one step. This never runs an action.
     Back,
     Sort,
     /// Reverse the sort order.
     Reverse,
-    /// Next record of the list.
+    /// Go to the next record of the list.
     Next,
-    /// Previous record of the list.
+    /// Go to the previous record of the list.
     Previous,
-    /// Switch between the diagram, the table and the raw values.
+    /// Switch the record's history between the sequence diagram, the table and the raw values.
     Raw,
     /// Mark or unmark the record under the cursor.
     Mark,
     /// Clear all marks.
     Unmark,
-    /// Show only the next group of rows, and all rows after the last group.
+    /// Limit the list to the next group of rows. After the last group, show all rows again.
     Only,
     /// Ask the provider about the record under the cursor.
     LookUp,
     /// Ask the provider about all records that are shown.
     LookUpAll,
-    /// Make one plan for all records that are shown.
+    /// Make one resume plan for all records that are shown.
     FinishAll,
 }
 
@@ -62,13 +62,13 @@ pub enum AppCommand {
     /// Show new rows and sort again.
     Resort,
     Pause,
-    /// Copy the key or text.
+    /// Copy the selected record's key, or the page's text, to the clipboard.
     Copy,
     /// Copy the link to the charge in the provider's dashboard.
     CopyLink,
-    /// The SQL behind the numbers.
+    /// Show the SQL queries behind the numbers on screen.
     Sql,
-    /// UTC or ages.
+    /// Switch between showing times in UTC and as ages.
     TimeFormat,
     HistoryBack,
     HistoryForward,
@@ -86,11 +86,11 @@ pub enum AppCommand {
 
 /// A command for the plan dialog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum GuardCommand {
+pub enum PlanDialogCommand {
     NextField,
-    /// Previous field, or the step before.
+    /// Go to the previous field, or to the previous step.
     PreviousField,
-    /// A new plan for the same record.
+    /// Make a new plan for the same record.
     Again,
     /// Check the audit log again for an unknown outcome.
     ReadBack,
@@ -119,18 +119,18 @@ pub enum ReplayCommand {
 
 /// A command for a support case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum TicketCommand {
-    /// Whether the customer of the record was charged twice.
+pub enum SupportCaseCommand {
+    /// Show whether the record's customer was charged twice.
     Verdict,
-    /// Copy the facts for engineering.
+    /// Copy a summary of the support case for engineering.
     Facts,
     /// Show the customer's reply in the next language.
     Language,
-    /// List other cases with the same cause, or switch that list's time window.
+    /// List other support cases with the same cause, or switch that list's time window.
     Others,
     /// Export to files.
     Export,
-    /// Write the refund sheet.
+    /// Write the list of charges to refund to a file.
     Refunds,
 }
 
@@ -140,14 +140,15 @@ pub enum Command {
     /// Go to the screen whose digit was pressed.
     Go,
     /// A command for a support case.
-    Ticket(TicketCommand),
+    Ticket(SupportCaseCommand),
     /// A command for rows or text.
     Row(RowCommand),
     /// A command for the console.
     App(AppCommand),
-    Guard(GuardCommand),
+    Guard(PlanDialogCommand),
     /// A command for the playback of a recording.
     Replay(ReplayCommand),
-    /// Open the plan of an action. It is bound only in the menus and on the no-delete card.
+    /// Open the plan of an action. This command is bound only in the action menus and on the card that explains why
+    /// nothing can be deleted.
     Ask(Request),
 }

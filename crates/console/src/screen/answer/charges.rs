@@ -5,29 +5,29 @@ use payments::evidence::{Class, DisputeState, RefundState};
 use payments::ids::PaymentId;
 use payments::money::Money;
 use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, Keep, fit};
+use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use payments::time::Instant;
-use triage::case::{Case, Charge, PaymentRow, money};
-use triage::zone::{ShopZone, local};
+use triage::case::{Case, Charge, PaymentRow, money_if_known};
+use triage::zone::{ShopZone, shop_local_time};
 
-/// The maximum number of rows shown. A case may have hundreds.
-const MOST: usize = 20;
+/// The maximum number of charges shown. A support case may have hundreds.
+const MAX_CHARGE_ROWS: usize = 20;
 
-const UNATTRIBUTED: &str = "unattributed";
+const UNATTRIBUTED_CHARGE_LABEL: &str = "unattributed";
 
-/// Returns the table, with a warning if the provider's charges are not known.
-pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
+/// Returns the table of the support case's charges, with a warning if the provider's charges are not known.
+pub fn charge_table_lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     let widest = case
         .charges
         .iter()
         .flatten()
         .chain(&case.unattributed)
-        .map(|charge| what(charge).1.len())
+        .map(|charge| describe_charge_state(charge).1.len())
         .fold(10, usize::max);
     let ours = if case.unattributed.is_empty() {
         11
     } else {
-        UNATTRIBUTED.len()
+        UNATTRIBUTED_CHARGE_LABEL.len()
     };
     let widths = [
         15,
@@ -36,17 +36,17 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         ours,
         width.saturating_sub(widest + ours + 41).max(6),
     ];
-    let row = |cells: [&str; 5], role: Role, keep: Keep| {
+    let row = |cells: [&str; 5], role: Role, keep: EndKeptOnTruncation| {
         let cells = cells.into_iter().zip(widths).zip([
-            Keep::Start,
-            Keep::Start,
-            Keep::Start,
-            Keep::Start,
+            EndKeptOnTruncation::Start,
+            EndKeptOnTruncation::Start,
+            EndKeptOnTruncation::Start,
+            EndKeptOnTruncation::Start,
             keep,
         ]);
         cells.fold(Line::plain(" "), |line, ((text, width), keep)| {
-            line.then("  ")
-                .and(role, fit(text, width, Align::Left, keep, charset))
+            line.append_plain("  ")
+                .append_styled(role, fit_to_width(text, width, Align::Left, keep, charset))
         })
     };
     let zone = case.zone.as_ref();
@@ -54,7 +54,7 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     let when = zone.map_or_else(
         || "WHEN (UTC)".to_owned(),
         |_| {
-            local(zone, Instant::UNIX_EPOCH)
+            shop_local_time(zone, Instant::UNIX_EPOCH)
                 .0
                 .format("WHEN (%:z)")
                 .to_string()
@@ -63,15 +63,16 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     let mut lines = vec![row(
         ["CUSTOMER SEES", &when, "STATUS", "OUR STATUS", "PROVIDER"],
         Role::Heading,
-        Keep::Start,
+        EndKeptOnTruncation::Start,
     )];
     let Some(charges) = &case.charges else {
         lines.push(
             Line::new(Role::Unknown, " ? NOT KNOWN  ")
-                .then("The provider was not asked or did not respond."),
+                .append_plain("The provider was not asked or did not respond."),
         );
-        for payment in case.payments.iter().flatten().take(MOST) {
-            let amount = shown(money(payment.amount, payment.currency.as_ref()));
+        for payment in case.payments.iter().flatten().take(MAX_CHARGE_ROWS) {
+            let amount =
+                format_optional_money(money_if_known(payment.amount, payment.currency.as_ref()));
             let status = payment
                 .status
                 .as_ref()
@@ -83,13 +84,13 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
             lines.push(row(
                 [
                     &amount,
-                    &moment(payment.created_at, zone),
+                    &format_charge_time(payment.created_at, zone),
                     "NOT KNOWN",
                     &status,
                     reference,
                 ],
                 Role::Normal,
-                Keep::End,
+                EndKeptOnTruncation::End,
             ));
         }
         return lines;
@@ -101,17 +102,17 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     }
     let own = charges
         .iter()
-        .map(|charge| (charge, database_status(case, charge)));
+        .map(|charge| (charge, charge_status_in_our_database(case, charge)));
     let possible = case
         .unattributed
         .iter()
-        .map(|charge| (charge, UNATTRIBUTED.to_owned()));
-    for (charge, in_our_rows) in own.chain(possible).take(MOST) {
-        let amount = shown(money(
+        .map(|charge| (charge, UNATTRIBUTED_CHARGE_LABEL.to_owned()));
+    for (charge, in_our_rows) in own.chain(possible).take(MAX_CHARGE_ROWS) {
+        let amount = format_optional_money(money_if_known(
             charge.captured.filter(|c| *c > 0).or(charge.amount),
             charge.currency.as_ref(),
         ));
-        let (role, what) = what(charge);
+        let (role, what) = describe_charge_state(charge);
         let reference = charge
             .provider_ref
             .as_ref()
@@ -119,36 +120,41 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         lines.push(row(
             [
                 &amount,
-                &moment(charge.created_at, zone),
+                &format_charge_time(charge.created_at, zone),
                 &what,
                 &in_our_rows,
                 reference,
             ],
             role,
-            Keep::End,
+            EndKeptOnTruncation::End,
         ));
     }
-    let more = (charges.len() + case.unattributed.len()).saturating_sub(MOST);
+    let more = (charges.len() + case.unattributed.len()).saturating_sub(MAX_CHARGE_ROWS);
     if more > 0 {
         lines.push(Line::new(Role::Dim, format!("   … {more} more.")));
     }
     lines
 }
 
-fn shown(money: Option<Money>) -> String {
+fn format_optional_money(money: Option<Money>) -> String {
     money.map_or_else(|| "NOT KNOWN".to_owned(), |money| money.to_string())
 }
 
 /// Formats the date and time, because the charges may be on different days.
-fn moment(at: Option<Instant>, zone: Option<&ShopZone>) -> String {
+fn format_charge_time(at: Option<Instant>, zone: Option<&ShopZone>) -> String {
     at.map_or_else(
         || "NOT KNOWN".to_owned(),
-        |at| local(zone, at).0.format("%m-%d %H:%M:%S").to_string(),
+        |at| {
+            shop_local_time(zone, at)
+                .0
+                .format("%m-%d %H:%M:%S")
+                .to_string()
+        },
     )
 }
 
 /// Describes the state of a charge from the customer's point of view.
-fn what(charge: &Charge) -> (Role, String) {
+fn describe_charge_state(charge: &Charge) -> (Role, String) {
     let refunded = charge.refunded.unwrap_or(0) > 0;
     let has_failed_refund = charge
         .refunds
@@ -183,7 +189,7 @@ fn what(charge: &Charge) -> (Role, String) {
     (role, word.to_owned())
 }
 
-fn database_status(case: &Case, charge: &Charge) -> String {
+fn charge_status_in_our_database(case: &Case, charge: &Charge) -> String {
     let Some(payments) = &case.payments else {
         return "NOT KNOWN".to_owned();
     };
@@ -191,7 +197,7 @@ fn database_status(case: &Case, charge: &Charge) -> String {
         let by_ref = payment
             .provider_ref
             .as_ref()
-            .is_some_and(|stored| charge.is(stored));
+            .is_some_and(|stored| charge.has_id(stored));
         let by_name = |ours: Option<&str>| ours.is_some() && ours == charge.reference.as_deref();
         // Our provider keys end with our own.
         let by_key = payment.provider_ref.is_none()

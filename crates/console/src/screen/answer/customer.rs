@@ -1,33 +1,41 @@
 //! The table of all payments of the ticket's customer.
 
-use crate::ui::widgets::rows::not_known;
+use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, Role};
 use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, Keep, fit};
-use triage::candidates::{Candidate, MOST_CANDIDATES, customer_rows};
+use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, customer_payment_table_rows};
 use triage::case::Case;
 
-const WIDTHS: [usize; 4] = [20, 15, 16, 18];
+const COLUMN_WIDTHS: [usize; 4] = [20, 15, 16, 18];
 
-/// Returns nothing if the customer has no payment outside this case.
-pub fn lines(
-    payments: Option<&Result<Vec<Candidate>, String>>,
+/// Returns the table of the customer's payments. It is empty if the customer has no payment outside this support case.
+pub fn customer_payment_lines(
+    payments: Option<&Result<Vec<PaymentSearchMatch>, String>>,
     case: &Case,
     charset: Charset,
 ) -> Vec<Line> {
     let payments = match payments {
-        Some(Ok(payments)) if count_others(payments, case) > 0 => payments,
-        Some(Err(why)) => return vec![not_known("the customer's other payments", why)],
+        Some(Ok(payments)) if count_other_customer_payments(payments, case) > 0 => payments,
+        Some(Err(why)) => return vec![data_unavailable_line("the customer's other payments", why)],
         Some(Ok(_)) | None => return Vec::new(),
     };
     let row = |cells: [&str; 4], role: Role| {
-        let cells = cells.into_iter().zip(WIDTHS);
+        let cells = cells.into_iter().zip(COLUMN_WIDTHS);
         cells.fold(Line::plain(" "), |line, (text, width)| {
-            line.then("  ")
-                .and(role, fit(text, width, Align::Left, Keep::Start, charset))
+            line.append_plain("  ").append_styled(
+                role,
+                fit_to_width(
+                    text,
+                    width,
+                    Align::Left,
+                    EndKeptOnTruncation::Start,
+                    charset,
+                ),
+            )
         })
     };
-    let title = if payments.len() < MOST_CANDIDATES {
+    let title = if payments.len() < MAX_SEARCH_CANDIDATES {
         " ALL PAYMENTS OF THIS CUSTOMER"
     } else {
         " THE NEWEST PAYMENTS OF THIS CUSTOMER"
@@ -37,7 +45,7 @@ pub fn lines(
         Line::new(Role::Heading, title),
         row(["ORDER", "AMOUNT", "WHEN", "OUR STATUS"], Role::Heading),
     ];
-    let rows = customer_rows(payments, case.zone.as_ref());
+    let rows = customer_payment_table_rows(payments, case.zone.as_ref());
     lines.extend(
         rows.iter()
             .map(|cells| row(cells.each_ref().map(String::as_str), Role::Normal)),
@@ -45,8 +53,8 @@ pub fn lines(
     lines
 }
 
-/// Counts the customer's payments that the case does not cover.
-pub fn count_others(payments: &[Candidate], case: &Case) -> usize {
-    let own = case.keys();
+/// Counts the customer's payments that are not part of the support case.
+pub fn count_other_customer_payments(payments: &[PaymentSearchMatch], case: &Case) -> usize {
+    let own = case.idempotency_keys();
     payments.iter().filter(|one| !own.contains(&one.id)).count()
 }

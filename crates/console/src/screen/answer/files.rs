@@ -1,50 +1,60 @@
 //! Exports of a case: the facts for engineering and the evidence files. Customers are masked in all
 //! of them.
 
-use super::judge::Answered;
+use super::judge::SupportCaseWithVerdict;
 use crate::effect::ExportFile;
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::text::safe_text;
 use payments::time::{Instant, Now};
-use triage::lanes::Lanes;
-use triage::page::answer;
-use triage::page::svg::svg;
-use triage::reply::{self, Language};
-use triage::verdict::judge;
+use triage::lanes::CaseTimeline;
+use triage::page::build_support_answer_page;
+use triage::page::svg::render_timeline_svg;
+use triage::reply::{self, ReplyLanguage};
+use triage::verdict::decide_support_case_verdict;
 
 /// The maximum length of the part of a file name that comes from an order or a key.
-const LONGEST_NAME: usize = 40;
+const MAX_FILE_NAME_PART_CHARS: usize = 40;
 
-/// Returns the command that opens this case again.
-fn link(answered: &Answered) -> String {
+/// Returns the shell command that opens this support case again.
+fn reopen_case_command(answered: &SupportCaseWithVerdict) -> String {
     let link = format!(
         "unstuck triage {} --scope {}",
         answered.id.key, answered.id.scope
     );
-    Masks::default().hide_in_id(&link).into_owned()
+    SensitiveDataMasker::default()
+        .mask_personal_data_in_id(&link)
+        .into_owned()
 }
 
-/// The message for payments on-call: what is asked of them, and the facts.
-pub fn facts(answered: &Answered, weakness: Option<&str>, now: Now) -> String {
-    let masked = answered.case.clone().masked();
-    let triage = judge(&masked);
+/// Returns the message for the payments on-call engineer: what is asked of them, and a summary of the support case.
+pub fn on_call_message(
+    answered: &SupportCaseWithVerdict,
+    weakness: Option<&str>,
+    now: Now,
+) -> String {
+    let masked = answered.case.clone().with_personal_data_masked();
+    let triage = decide_support_case_verdict(&masked);
     let opening = match weakness {
         Some(weakness) => Some(format!("{weakness}: this may be another customer.")),
-        None => reply::request_for_on_call(&triage),
+        None => reply::message_to_on_call_engineer(&triage),
     };
-    let facts = reply::engineering(&masked, &triage, &link(answered), now.0);
+    let facts = reply::engineering_summary(&masked, &triage, &reopen_case_command(answered), now.0);
     let text = opening.map(|line| line + "\n").unwrap_or_default() + &facts;
     text.lines().map(safe_text).collect::<Vec<_>>().join("\n")
 }
 
-/// The evidence, the answer and the timeline.
-pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportFile> {
-    let masked = answered.case.clone().masked();
-    let triage = judge(&masked);
+/// Returns the files that export a support case: the evidence, the answer and the timeline.
+pub fn support_case_export_files(
+    answered: &SupportCaseWithVerdict,
+    language: &ReplyLanguage,
+    now: Now,
+) -> Vec<ExportFile> {
+    let masked = answered.case.clone().with_personal_data_masked();
+    let triage = decide_support_case_verdict(&masked);
     let name = format!(
         "ticket-{}-{}",
-        plain(answered.id.key.as_str()),
-        stamp(now.0)
+        sanitize_file_name(answered.id.key.as_str()),
+        file_name_timestamp(now.0)
     );
     let file = |ending: &str, text: String| ExportFile {
         name: format!("{name}.{ending}"),
@@ -58,12 +68,13 @@ pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportF
         ),
         file(
             "md",
-            answer(&masked, &triage, language, &link(answered)).markdown(),
+            build_support_answer_page(&masked, &triage, language, &reopen_case_command(answered))
+                .to_markdown(),
         ),
         file(
             "svg",
-            svg(
-                &Lanes::from_case(&masked),
+            render_timeline_svg(
+                &CaseTimeline::from_case(&masked),
                 &answered.id.to_string(),
                 triage.verdict.as_str(),
             ),
@@ -72,12 +83,12 @@ pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportF
 }
 
 /// Formats a time for use in a file name.
-pub fn stamp(at: Instant) -> String {
+pub fn file_name_timestamp(at: Instant) -> String {
     at.format("%Y%m%dT%H%M%SZ").to_string()
 }
 
 /// Replaces every character that is special to a file system or a shell.
-pub fn plain(text: &str) -> String {
+pub fn sanitize_file_name(text: &str) -> String {
     let safe = text.chars().map(|c| {
         if c.is_ascii_alphanumeric() || c == '-' {
             c
@@ -85,7 +96,7 @@ pub fn plain(text: &str) -> String {
             '_'
         }
     });
-    let name: String = safe.take(LONGEST_NAME).collect();
+    let name: String = safe.take(MAX_FILE_NAME_PART_CHARS).collect();
     name.trim_start_matches('-').to_owned()
 }
 
@@ -95,9 +106,12 @@ mod tests {
 
     #[test]
     fn a_name_stays_in_its_folder() {
-        assert_eq!(plain("../../etc/passwd"), "______etc_passwd");
-        assert_eq!(plain("-rf ~"), "rf__");
-        assert_eq!(plain("\u{202e}\u{1b}[2J"), "___2J");
-        assert_eq!(plain(&"k".repeat(500)).len(), LONGEST_NAME);
+        assert_eq!(sanitize_file_name("../../etc/passwd"), "______etc_passwd");
+        assert_eq!(sanitize_file_name("-rf ~"), "rf__");
+        assert_eq!(sanitize_file_name("\u{202e}\u{1b}[2J"), "___2J");
+        assert_eq!(
+            sanitize_file_name(&"k".repeat(500)).len(),
+            MAX_FILE_NAME_PART_CHARS
+        );
     }
 }

@@ -2,44 +2,46 @@
 
 use std::collections::BTreeSet;
 
-use crate::world::World;
+use crate::world::ConsoleData;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::time::Instant;
 use triage::case::Case;
-use triage::inquiry::{self, CaseLookUp, KeyFile};
-use triage::lanes::Lanes;
-use triage::verdict::Triage;
+use triage::inquiry::{self, KeyRecordAndLookups, TicketProviderLookups};
+use triage::lanes::CaseTimeline;
+use triage::verdict::SupportCaseVerdict;
 
-/// A case with its answer.
+/// A support case with its verdict and its timeline.
 #[derive(Debug)]
-pub struct Answered {
+pub struct SupportCaseWithVerdict {
     pub id: RecordId,
-    /// The case as it was read from the database. `read_at` is the database's time of that read.
+    /// The support case as it was read from the database. `read_at` is the database's time of that read.
     pub read: Case,
     pub read_at: Instant,
-    /// The case including this session's look-ups.
+    /// The support case, including the provider look-ups of this session.
     pub case: Case,
-    pub triage: Triage,
-    pub lanes: Lanes,
+    pub triage: SupportCaseVerdict,
+    pub lanes: CaseTimeline,
 }
 
-impl Answered {
+impl SupportCaseWithVerdict {
     pub fn new(
-        world: &World,
+        world: &ConsoleData,
         id: RecordId,
         read: Case,
         read_at: Instant,
-        look_up: Option<&CaseLookUp>,
+        look_up: Option<&TicketProviderLookups>,
     ) -> Self {
-        let mut ids: BTreeSet<RecordId> = read.keys_to_ask().into_iter().collect();
+        let mut ids: BTreeSet<RecordId> = read.keys_to_look_up().into_iter().collect();
         ids.insert(id.clone());
-        let evidence: Vec<Vec<Evidence>> =
-            ids.iter().map(|id| evidence(world, id, look_up)).collect();
-        let keys: Vec<KeyFile<'_>> = ids
+        let evidence: Vec<Vec<Evidence>> = ids
+            .iter()
+            .map(|id| lookups_for_record(world, id, look_up))
+            .collect();
+        let keys: Vec<KeyRecordAndLookups<'_>> = ids
             .iter()
             .zip(&evidence)
-            .map(|(id, evidence)| KeyFile {
+            .map(|(id, evidence)| KeyRecordAndLookups {
                 id,
                 detail: world.records.get(id).map(|facts| &facts.detail),
                 evidence,
@@ -55,22 +57,27 @@ impl Answered {
             .filter_map(|id| Some(world.records.get(id)?.at))
             .chain(read.now);
         let now = readings.chain(latest).max().unwrap_or(Instant::MIN_UTC);
-        let (mut case, triage) = inquiry::answer(&read, &keys, &world.setup.context, now);
+        let (mut case, triage) =
+            inquiry::answer_support_question(&read, &keys, &world.setup.context, now);
         case.zone = look_up.and_then(|look_up| look_up.zone.clone());
         Self {
             id,
             read,
             read_at,
-            lanes: Lanes::from_case(&case),
+            lanes: CaseTimeline::from_case(&case),
             case,
             triage,
         }
     }
 }
 
-/// Returns the look-ups of one key, newest first. The ticket's own are not shared with plans, which
-/// need stored ones.
-fn evidence(world: &World, id: &RecordId, look_up: Option<&CaseLookUp>) -> Vec<Evidence> {
+/// Returns the provider look-ups of one idempotency key, newest first. The look-ups that the ticket screen makes are
+/// not shared with plans, which need stored look-ups.
+fn lookups_for_record(
+    world: &ConsoleData,
+    id: &RecordId,
+    look_up: Option<&TicketProviderLookups>,
+) -> Vec<Evidence> {
     let known = world.records.get(id).map(|facts| &facts.evidence);
     let known = known.or(world.session_evidence.get(id));
     let own = look_up.into_iter().flat_map(|look_up| &look_up.evidence);

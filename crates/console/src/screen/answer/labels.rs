@@ -1,11 +1,11 @@
 //! The texts of the answer page, written for support staff who need not know how payments work.
 
 use crate::ui::Role;
-use crate::world::Acting;
-use triage::verdict::{Cause, Confidence, Next, Note, Triage, Verdict};
+use crate::world::WriteMode;
+use triage::verdict::{Cause, ChargedOnceNote, Confidence, Next, SupportCaseVerdict, Verdict};
 
 /// Returns the verdict's headline and its explanation.
-pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
+pub fn verdict_headline(triage: &SupportCaseVerdict) -> (Role, String, &'static str) {
     let (role, message, means) = match triage.verdict {
         Verdict::ChargedOnce => (
             Role::Good,
@@ -57,29 +57,30 @@ pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
     (role, message.to_owned(), means)
 }
 
-/// Whether the first screen has to say why, because the answer is to escalate and no cause explains it.
-pub fn needs_reason(triage: &Triage) -> bool {
+/// Whether the top of the page has to give the reason for the verdict, because the next step is to escalate and no
+/// known cause explains why.
+pub fn needs_escalation_reason(triage: &SupportCaseVerdict) -> bool {
     triage.next == Next::Escalate && triage.cause.is_none_or(|cause| cause == Cause::Unknown)
 }
 
-/// Returns the sentence for an additional note.
-pub fn note(note: Note) -> &'static str {
+/// Returns the sentence that adds a detail to the verdict that the customer was charged once.
+pub fn charged_once_note_text(note: ChargedOnceNote) -> &'static str {
     match note {
-        Note::Replayed => "A retry received the stored response and charged nothing.",
-        Note::HoldOnly => {
+        ChargedOnceNote::Replayed => "A retry received the stored response and charged nothing.",
+        ChargedOnceNote::HoldOnly => {
             "The other statement line is an authorisation hold that was never \
              captured, so it was not charged."
         }
-        Note::DeclinedBefore => "An earlier attempt was declined.",
-        Note::Refunded => "Another charge was made and then refunded.",
-        Note::EventAppliedTwice => {
+        ChargedOnceNote::DeclinedBefore => "An earlier attempt was declined.",
+        ChargedOnceNote::Refunded => "Another charge was made and then refunded.",
+        ChargedOnceNote::EventAppliedTwice => {
             "Our database applied one provider event more than once. The customer paid once."
         }
     }
 }
 
 /// Returns the confidence level and its explanation.
-pub fn confidence(confidence: Confidence) -> (Role, &'static str, &'static str) {
+pub fn describe_confidence(confidence: Confidence) -> (Role, &'static str, &'static str) {
     match confidence {
         Confidence::High => (
             Role::Good,
@@ -99,16 +100,17 @@ pub fn confidence(confidence: Confidence) -> (Role, &'static str, &'static str) 
     }
 }
 
-/// The next step after a weak match, in pieces as those of [`next`].
-pub const CONFIRM_THE_ORDER: &[&str] = &[
+/// The instruction that is shown after an uncertain search match, split into text and key names like the result of
+/// [`next`].
+pub const ASK_FOR_ORDER_NUMBER_HINT: &[&str] = &[
     "Ask the customer for the order number. Then press ",
     "/",
     " and search for it.",
 ];
 
-/// Returns the next step in pieces. The pieces at odd indexes are keys, and everybody may use them
-/// except the one that resumes.
-pub fn next(next: Next, resuming: Acting) -> &'static [&'static str] {
+/// Returns the next step for support staff as alternating pieces of text and key names. The keys are at the odd
+/// indexes, and everybody may use them except the key that resumes a payment.
+pub fn next(next: Next, resuming: WriteMode) -> &'static [&'static str] {
     match (next, resuming) {
         (Next::TellCustomer, _) => &["Press ", "y", " to copy the reply, and send it."],
         (Next::RefundOne, _) => &[
@@ -125,14 +127,14 @@ pub fn next(next: Next, resuming: Acting) -> &'static [&'static str] {
             "Y",
             " and send that text to payments on-call.",
         ],
-        (Next::Resume, Acting::On) => &[
+        (Next::Resume, WriteMode::On) => &[
             "Press ",
             "a, then r,",
             " to resume the payment, and ",
             "y",
             " to copy the reply.",
         ],
-        (Next::Resume, Acting::Off) => &[
+        (Next::Resume, WriteMode::Off) => &[
             "Escalate, so that the payment is resumed: press ",
             "Y",
             " and send that text to payments on-call. Then press ",

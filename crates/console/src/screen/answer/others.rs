@@ -5,48 +5,48 @@ use std::collections::HashSet;
 
 use ratatui::layout::Rect;
 
-use crate::effect::{Effect, TicketWish};
-use crate::list::{ListState, Reading};
-use crate::out::Out;
-use crate::sheet::{Sheet, cell, money_cells};
-use crate::ui::widgets::rows::{self, not_known, sentence};
+use crate::effect::{Effect, SupportScreenRequest};
+use crate::list::{FreezeRowOrder, ListState};
+use crate::out::UiRequests;
+use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
-use crate::world::World;
-use crate::world::team::Seat;
+use crate::world::ConsoleData;
+use crate::world::team::ConsoleUserRole;
 use monitor::store_error::StoreError;
 use payments::ids::{OrderId, ProviderRef, RecordId};
-use payments::mask::Masks;
+use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
-use payments::text::safe_value;
-use payments::time::stamp;
+use payments::text::safe_truncated_text;
+use payments::time::format_timestamp;
 use payments::time::{Instant, Now, Seconds};
-use triage::case::is_keyless;
-use triage::others::{MOST_OTHERS, Other};
+use triage::case::is_keyless_payment_id;
+use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::verdict::Cause;
 
-/// The time windows that the list alternates between.
-const WINDOWS: [(Seconds, &str); 2] = [
+/// The time windows that the list of similar support cases alternates between.
+const SIMILAR_CASE_TIME_WINDOWS: [(Seconds, &str); 2] = [
     (Seconds(86_400), "24 hours"),
     (Seconds(7 * 86_400), "7 days"),
 ];
 
-/// The list of other cases and its loading state.
+/// The list of other support cases with the same cause, and its loading state.
 #[derive(Debug, Clone)]
-pub struct Others {
+pub struct SimilarCaseList {
     cause: Cause,
-    /// The window that is shown, then the other one.
+    /// The two time windows with their labels. The one that is shown comes first.
     windows: [(Seconds, &'static str); 2],
     since: Instant,
-    found: Option<Result<Vec<Other>, String>>,
-    /// Their records and the cursor.
-    pub list: ListState<Id>,
+    found: Option<Result<Vec<AffectedPurchase>, String>>,
+    /// The rows of the listed cases, and the cursor.
+    pub list: ListState<SimilarCaseId>,
 }
 
-/// The identity of a row.
-pub type Id = (Option<RecordId>, Option<OrderId>, Option<ProviderRef>);
+/// Identifies a row in the list of similar support cases by its record, order and provider id.
+pub type SimilarCaseId = (Option<RecordId>, Option<OrderId>, Option<ProviderRef>);
 
-fn id_of(other: &Other) -> Id {
+fn similar_case_id(other: &AffectedPurchase) -> SimilarCaseId {
     (
         other.id.clone(),
         other.order.clone(),
@@ -54,10 +54,12 @@ fn id_of(other: &Other) -> Id {
     )
 }
 
-impl Others {
+impl SimilarCaseList {
     /// Creates the list for a cause, with the time window that follows the one in `before`.
-    pub fn after(before: Option<&Self>, cause: Cause, at: Instant) -> Self {
-        let windows = before.map_or(WINDOWS, |before| [before.windows[1], before.windows[0]]);
+    pub fn with_next_time_window(before: Option<&Self>, cause: Cause, at: Instant) -> Self {
+        let windows = before.map_or(SIMILAR_CASE_TIME_WINDOWS, |before| {
+            [before.windows[1], before.windows[0]]
+        });
         Self {
             cause,
             windows,
@@ -67,26 +69,29 @@ impl Others {
         }
     }
 
-    pub fn query(&self) -> Effect {
-        Effect::Ticket(TicketWish::Others(self.cause, self.since))
+    pub fn search_effect(&self) -> Effect {
+        Effect::Ticket(SupportScreenRequest::Others(self.cause, self.since))
     }
 
-    /// Requests the refund sheet for these cases and for the record `asked`.
-    pub fn refunds(&self, asked: &RecordId, now: Now) -> Out {
+    /// Requests the file of charges to refund, for the listed support cases and for the record `asked`.
+    pub fn request_refund_sheet(&self, asked: &RecordId, now: Now) -> UiRequests {
         let message = format!(
             "Looking up every case of the last {}. Keep the console open until a notice \
              shows where the list of refunds was saved.",
             self.windows[0].1
         );
-        Out::info(message, now).and([Effect::Ticket(TicketWish::Refunds(
-            self.cause,
-            self.since,
-            asked.clone(),
-        ))])
+        UiRequests::info_notice(message, now).with_effects([Effect::Ticket(
+            SupportScreenRequest::Refunds(self.cause, self.since, asked.clone()),
+        )])
     }
 
-    /// Stores the result if it belongs to the latest request.
-    pub fn take(&mut self, cause: Cause, since: Instant, found: Result<Vec<Other>, StoreError>) {
+    /// Stores the similar support cases that were found, if they belong to the latest search.
+    pub fn store_search_result(
+        &mut self,
+        cause: Cause,
+        since: Instant,
+        found: Result<Vec<AffectedPurchase>, StoreError>,
+    ) {
         if (cause, since) != (self.cause, self.since) {
             return;
         }
@@ -94,39 +99,39 @@ impl Others {
             let mut seen = HashSet::new();
             let ids = found
                 .iter()
-                .map(id_of)
+                .map(similar_case_id)
                 .filter(|id| seen.insert(id.clone()))
                 .collect();
-            self.list.sync(ids, Reading::No);
+            self.list.sync_rows(ids, FreezeRowOrder::No);
         }
         self.found = Some(found.map_err(|why| why.to_string()));
     }
 
-    fn known(&self) -> &[Other] {
+    fn loaded_cases(&self) -> &[AffectedPurchase] {
         match &self.found {
             Some(Ok(found)) => found,
             Some(Err(_)) | None => &[],
         }
     }
 
-    fn at_risk(&self) -> Totals {
-        self.known()
+    fn total_at_risk(&self) -> Totals {
+        self.loaded_cases()
             .iter()
             .filter_map(|other| other.at_risk.clone())
             .collect()
     }
 
-    /// The list as text.
-    pub fn text(&self) -> String {
+    /// Returns the list of similar support cases as text, for copying.
+    pub fn clipboard_text(&self) -> String {
         let head = format!(
             "{}: {} in the last {}. At risk: {}",
-            self.cause.sentence(),
-            self.many(),
+            self.cause.description(),
+            self.case_count_text(),
             self.windows[0].1,
-            self.risk()
+            self.amount_at_risk_text()
         );
-        let mut masks = Masks::default();
-        let rows = self.known().iter().map(|other| {
+        let mut masks = SensitiveDataMasker::default();
+        let rows = self.loaded_cases().iter().map(|other| {
             let order = other.order.as_ref().map_or("-", |order| order.as_str());
             let money = other
                 .at_risk
@@ -134,11 +139,11 @@ impl Others {
                 .map_or_else(|| "not known".to_owned(), ToString::to_string);
             let row = format!(
                 "{} {} {order} {money} {}",
-                stamp(other.at),
-                name(other),
+                format_timestamp(other.at),
+                case_display_name(other),
                 other.what
             );
-            safe_value(&masks.hide_in_id(&row)).into_owned()
+            safe_truncated_text(&masks.mask_personal_data_in_id(&row)).into_owned()
         });
         std::iter::once(head)
             .chain(rows)
@@ -146,44 +151,44 @@ impl Others {
             .join("\n")
     }
 
-    pub fn sheet(&self) -> Sheet {
-        let row = |other: Other| {
+    pub fn export_sheet(&self) -> ExportSheet {
+        let row = |other: AffectedPurchase| {
             let (scope, key) = other.id.map(|id| (id.scope, id.key)).unzip();
             let ids = [
-                cell(scope),
-                cell(key),
-                cell(other.order),
-                cell(other.provider_ref),
-                stamp(other.at),
+                cell_text_or_empty(scope),
+                cell_text_or_empty(key),
+                cell_text_or_empty(other.order),
+                cell_text_or_empty(other.provider_ref),
+                format_timestamp(other.at),
             ];
             ids.into_iter()
-                .chain(money_cells(other.at_risk))
+                .chain(amount_and_currency_cells(other.at_risk))
                 .chain([other.what])
                 .collect()
         };
-        Sheet::new(
+        ExportSheet::new(
             "others",
             "scope,key,order,provider_ref,at,amount,currency,what",
-            self.known().iter().cloned().map(row),
+            self.loaded_cases().iter().cloned().map(row),
         )
     }
 
     /// Formats the number of listed cases.
-    fn many(&self) -> String {
-        match self.known().len() {
-            MOST_OTHERS.. => format!("{MOST_OTHERS} or more"),
+    fn case_count_text(&self) -> String {
+        match self.loaded_cases().len() {
+            MAX_AFFECTED_PURCHASES.. => format!("{MAX_AFFECTED_PURCHASES} or more"),
             fewer => fewer.to_string(),
         }
     }
 
-    fn risk(&self) -> String {
-        let sum = self.at_risk();
+    fn amount_at_risk_text(&self) -> String {
+        let sum = self.total_at_risk();
         let unpriced = self
-            .known()
+            .loaded_cases()
             .iter()
             .filter(|other| other.at_risk.is_none())
             .count();
-        let least = if self.known().len() >= MOST_OTHERS {
+        let least = if self.loaded_cases().len() >= MAX_AFFECTED_PURCHASES {
             "at least "
         } else {
             ""
@@ -200,93 +205,110 @@ impl Others {
         }
     }
 
-    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
+    pub fn draw_case_list(&self, world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let mut lines = vec![
-            Line::new(Role::Heading, " WHO ELSE?  ").then(format!("{}.", self.cause.sentence())),
+            Line::new(Role::Heading, " WHO ELSE?  ")
+                .append_plain(format!("{}.", self.cause.description())),
         ];
         match &self.found {
             None => lines.push(Line::new(Role::Info, " i searching…")),
-            Some(Err(why)) => lines.push(not_known("who else is affected", why)),
+            Some(Err(why)) => lines.push(data_unavailable_line("who else is affected", why)),
             Some(Ok(_)) => lines.push(
                 Line::plain(format!(
                     " {} in the last {}. At risk: ",
-                    self.many(),
+                    self.case_count_text(),
                     self.windows[0].1
                 ))
-                .and(Role::Heading, self.risk())
-                .then("."),
+                .append_styled(Role::Heading, self.amount_at_risk_text())
+                .append_plain("."),
             ),
         }
         let mut keys = vec![("w", self.windows[1].1), ("Enter", "open"), ("Esc", "back")];
-        if world.setup.team.seat == Seat::OnCall {
+        if world.setup.team.seat == ConsoleUserRole::OnCall {
             keys.extend([("e", "export"), ("E", "refund sheet")]);
         }
         lines.push(
             keys.into_iter()
                 .fold(Line::plain(" "), |line, (key, does)| {
-                    line.and(Role::Key, key).then(format!(" {does}   "))
+                    line.append_styled(Role::Key, key)
+                        .append_plain(format!(" {does}   "))
                 }),
         );
-        let rest = sentence(canvas, area, &lines);
-        if self.known().is_empty() {
+        let rest = draw_screen_summary(canvas, area, &lines);
+        if self.loaded_cases().is_empty() {
             return;
         }
-        let is_shown =
-            |(_, cell): &(Column, Cell)| self.known().iter().any(|one| cell(one).is_some());
-        let (columns, cells): (Vec<Column>, Vec<Cell>) =
-            COLUMNS.into_iter().filter(is_shown).unzip();
-        let row = |id: &Id| {
-            let other = self.known().iter().find(|other| id_of(other) == *id)?;
-            let dash = || rows::span(Role::Normal, "-");
+        let is_shown = |(_, cell): &(Column, CellBuilder)| {
+            self.loaded_cases().iter().any(|one| cell(one).is_some())
+        };
+        let (columns, cells): (Vec<Column>, Vec<CellBuilder>) =
+            SIMILAR_CASE_COLUMNS.into_iter().filter(is_shown).unzip();
+        let row = |id: &SimilarCaseId| {
+            let other = self
+                .loaded_cases()
+                .iter()
+                .find(|other| similar_case_id(other) == *id)?;
+            let dash = || rows::styled_span(Role::Normal, "-");
             let cells = cells.iter().map(|cell| cell(other).unwrap_or_else(dash));
             Some(
-                [rows::span(Role::Normal, "")]
+                [rows::styled_span(Role::Normal, "")]
                     .into_iter()
                     .chain(cells)
                     .collect(),
             )
         };
-        let list = (self.list.order(), self.list.position());
-        rows::draw(canvas, rest, &columns, list, row);
+        let list = (self.list.row_order(), self.list.cursor_index());
+        rows::draw_list_rows(canvas, rest, &columns, list, row);
     }
 }
 
 /// Returns one cell of a row. A column is left out if no row has a cell in it.
-type Cell = fn(&Other) -> Option<Span>;
+type CellBuilder = fn(&AffectedPurchase) -> Option<Span>;
 
-const COLUMNS: [(Column, Cell); 6] = [
-    (Column::text("WHEN (UTC)", 20, 1), |other| {
-        Some(rows::span(Role::Normal, stamp(other.at)))
+const SIMILAR_CASE_COLUMNS: [(Column, CellBuilder); 6] = [
+    (Column::for_text("WHEN (UTC)", 20, 1), |other| {
+        Some(rows::styled_span(Role::Normal, format_timestamp(other.at)))
     }),
-    (Column::ids("SCOPE", 8, 0).up_to(16), |other| {
-        let id = other.id.as_ref().filter(|_| !is_named_by_order(other))?;
-        Some(rows::span(Role::Normal, id.scope.as_str()))
+    (Column::for_ids("SCOPE", 8, 0).with_max_width(16), |other| {
+        let id = other
+            .id
+            .as_ref()
+            .filter(|_| !is_identified_by_order_number(other))?;
+        Some(rows::styled_span(Role::Normal, id.scope.as_str()))
     }),
-    (Column::ids("ORDER", 10, 0).up_to(24), |other| {
-        let order = other.order_code.as_ref().or(other.order.as_ref());
-        Some(rows::or(order, "-"))
+    (
+        Column::for_ids("ORDER", 10, 0).with_max_width(24),
+        |other| {
+            let order = other.order_code.as_ref().or(other.order.as_ref());
+            Some(rows::span_or_placeholder(order, "-"))
+        },
+    ),
+    (
+        Column::for_numbers("AT RISK", 12, 0).with_max_width(16),
+        |other| {
+            Some(match &other.at_risk {
+                Some(money) => rows::styled_span(Role::Normal, money.to_string()),
+                None => rows::styled_span(Role::Unknown, "NOT KNOWN"),
+            })
+        },
+    ),
+    (Column::for_ids("KEY", 10, 3).with_max_width(24), |other| {
+        (!is_identified_by_order_number(other))
+            .then(|| rows::styled_span(Role::Normal, key_or_provider_id(other)))
     }),
-    (Column::numbers("AT RISK", 12, 0).up_to(16), |other| {
-        Some(match &other.at_risk {
-            Some(money) => rows::span(Role::Normal, money.to_string()),
-            None => rows::span(Role::Unknown, "NOT KNOWN"),
-        })
-    }),
-    (Column::ids("KEY", 10, 3).up_to(24), |other| {
-        (!is_named_by_order(other)).then(|| rows::span(Role::Normal, key(other)))
-    }),
-    (Column::text("EVIDENCE", 16, 2).up_to(60), |other| {
-        Some(rows::span(Role::Normal, other.what.clone()))
-    }),
+    (
+        Column::for_text("EVIDENCE", 16, 2).with_max_width(60),
+        |other| Some(rows::styled_span(Role::Normal, other.what.clone())),
+    ),
 ];
 
-/// Whether its order has a number, and its key is only a row id.
-fn is_named_by_order(other: &Other) -> bool {
-    other.order_code.is_some() && other.id.as_ref().is_some_and(is_keyless)
+/// Whether a purchase is shown by its order number, because it has one and its key is only a row id.
+fn is_identified_by_order_number(other: &AffectedPurchase) -> bool {
+    other.order_code.is_some() && other.id.as_ref().is_some_and(is_keyless_payment_id)
 }
 
-/// Returns the key, or the provider id if our database has no key.
-fn key(other: &Other) -> String {
+/// Returns the purchase's idempotency key, or its provider id if our database has no key.
+fn key_or_provider_id(other: &AffectedPurchase) -> String {
     let theirs = || {
         other
             .provider_ref
@@ -299,9 +321,9 @@ fn key(other: &Other) -> String {
         .map_or_else(theirs, |id| id.key.to_string())
 }
 
-fn name(other: &Other) -> String {
+fn case_display_name(other: &AffectedPurchase) -> String {
     other
         .id
         .as_ref()
-        .map_or_else(|| key(other), ToString::to_string)
+        .map_or_else(|| key_or_provider_id(other), ToString::to_string)
 }

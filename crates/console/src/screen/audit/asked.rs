@@ -1,34 +1,34 @@
 //! The approval requests on the Log screen: pending ones first, then those of the last hour.
 
-use crate::ui::widgets::rows::span;
+use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
-use crate::world::World;
-use guard::action::step_label;
+use crate::world::ConsoleData;
+use guard::action::recovery_step_label;
 use guard::approval::{ApprovalRequest, ApprovalState};
-use monitor::approvals::whole_plan;
+use monitor::approvals::group_plan_summary;
 use monitor::snapshot::Snapshot;
 use payments::ids::ApprovalId;
-use payments::time::{Now, Seconds, age, clock, format_duration};
+use payments::time::{Now, Seconds, age, format_duration, format_time_of_day};
 
-/// The time for which a closed request stays on the screen.
-const RECENT: Seconds = Seconds(3_600);
-/// The maximum number of closed requests shown. The audit log below has all of them.
-const MOST_OVER: usize = 4;
+/// The time for which a closed approval request stays on the screen.
+const CLOSED_APPROVAL_DISPLAY_TIME: Seconds = Seconds(3_600);
+/// The maximum number of closed approval requests shown. The audit log below them has them all.
+const MAX_CLOSED_APPROVALS_SHOWN: usize = 4;
 
-pub const COLUMNS: &[Column] = &[
-    Column::text("STATE", 9, 0),
-    Column::text("ACTION", 12, 2).up_to(21),
-    Column::ids("PAYMENTS", 16, 1).up_to(40),
-    Column::numbers("AMOUNT", 11, 0).up_to(16),
-    Column::text("ASKED BY", 8, 1).up_to(14),
-    Column::text("AGE", 6, 4),
-    Column::text("EXPIRES", 9, 0),
-    Column::text("TICKET", 9, 5).up_to(12),
+pub const APPROVAL_COLUMNS: &[Column] = &[
+    Column::for_text("STATE", 9, 0),
+    Column::for_text("ACTION", 12, 2).with_max_width(21),
+    Column::for_ids("PAYMENTS", 16, 1).with_max_width(40),
+    Column::for_numbers("AMOUNT", 11, 0).with_max_width(16),
+    Column::for_text("ASKED BY", 8, 1).with_max_width(14),
+    Column::for_text("AGE", 6, 4),
+    Column::for_text("EXPIRES", 9, 0),
+    Column::for_text("TICKET", 9, 5).with_max_width(12),
 ];
 
-/// Returns the requests to show, those that expire soonest first.
-pub fn order(snapshot: &Snapshot) -> Vec<ApprovalId> {
+/// Returns the ids of the approval requests to show, those that expire soonest first.
+pub fn sorted_approval_request_ids(snapshot: &Snapshot) -> Vec<ApprovalId> {
     let Some(all) = snapshot.approvals.value() else {
         return Vec::new();
     };
@@ -39,18 +39,18 @@ pub fn order(snapshot: &Snapshot) -> Vec<ApprovalId> {
     waiting.sort_by_key(|one| (one.expires_at, one.number));
     let recent = |one: &&ApprovalRequest| {
         one.state != ApprovalState::Waiting
-            && age(one.decided_at.unwrap_or(one.at), snapshot.db_now) < RECENT
+            && age(one.decided_at.unwrap_or(one.at), snapshot.db_now) < CLOSED_APPROVAL_DISPLAY_TIME
     };
     let mut over: Vec<&ApprovalRequest> = all.iter().filter(recent).collect();
     over.sort_by_key(|one| std::cmp::Reverse((one.decided_at.unwrap_or(one.at), one.number)));
     waiting
         .into_iter()
-        .chain(over.into_iter().take(MOST_OVER))
+        .chain(over.into_iter().take(MAX_CLOSED_APPROVALS_SHOWN))
         .map(|one| one.number)
         .collect()
 }
 
-pub fn request(world: &World, number: ApprovalId) -> Option<&ApprovalRequest> {
+pub fn find_approval_request(world: &ConsoleData, number: ApprovalId) -> Option<&ApprovalRequest> {
     world
         .snapshot()?
         .approvals
@@ -59,8 +59,12 @@ pub fn request(world: &World, number: ApprovalId) -> Option<&ApprovalRequest> {
         .find(|one| one.number == number)
 }
 
-pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
-    let own = request.is_of(&world.setup.context);
+pub fn approval_request_cells(
+    world: &ConsoleData,
+    request: &ApprovalRequest,
+    now: Now,
+) -> Vec<Span> {
+    let own = request.is_from_current_operator(&world.setup.context);
     let (sign, role) = match request.state {
         ApprovalState::Waiting if !own => (" !", Role::Caution),
         ApprovalState::Approved if own => (" !", Role::Caution),
@@ -73,33 +77,35 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
         | ApprovalState::Used => ("  ", Role::Normal),
     };
     let until = match request.state {
-        ApprovalState::Waiting => clock(request.expires_at),
-        ApprovalState::Approved => request.act_until.map_or_else(|| "?".to_owned(), clock),
+        ApprovalState::Waiting => format_time_of_day(request.expires_at),
+        ApprovalState::Approved => request
+            .act_until
+            .map_or_else(|| "?".to_owned(), format_time_of_day),
         ApprovalState::Refused
         | ApprovalState::Withdrawn
         | ApprovalState::Expired
         | ApprovalState::Lapsed
         | ApprovalState::Used => "-".to_owned(),
     };
-    let (action, payments, money) = if let Some(plan) = whole_plan(request) {
-        let (count, money) = plan.total();
+    let (action, payments, money) = if let Some(plan) = group_plan_summary(request) {
+        let (count, money) = plan.planned_count_and_amount();
         ("resume", format!("{count} payments"), money.to_string())
     } else {
         let money = request.money.as_ref().map(ToString::to_string);
         let money = money.unwrap_or_else(|| "?".to_owned());
         (
-            step_label(&request.action),
-            world.name_of(&request.id),
+            recovery_step_label(&request.action),
+            world.payment_display_label(&request.id),
             money,
         )
     };
     vec![
-        span(role, sign),
-        span(role, request.state.as_str()),
-        span(Role::Normal, action),
-        span(Role::Normal, payments),
-        span(Role::Normal, money),
-        span(
+        styled_span(role, sign),
+        styled_span(role, request.state.as_str()),
+        styled_span(Role::Normal, action),
+        styled_span(Role::Normal, payments),
+        styled_span(Role::Normal, money),
+        styled_span(
             Role::Normal,
             if own {
                 "you".to_owned()
@@ -107,26 +113,26 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
                 request.operator.to_string()
             },
         ),
-        span(
+        styled_span(
             Role::Normal,
-            format_duration(age(request.at, world.db_now(now))),
+            format_duration(age(request.at, world.database_time_for_ages(now))),
         ),
-        span(Role::Normal, until),
-        span(
+        styled_span(Role::Normal, until),
+        styled_span(
             Role::Normal,
             request.ticket.clone().unwrap_or_else(|| "-".to_owned()),
         ),
     ]
 }
 
-/// Returns the details of the request under the cursor.
-pub fn detail_lines(request: &ApprovalRequest) -> Vec<Line> {
+/// Returns the details of the approval request under the cursor.
+pub fn approval_request_detail_lines(request: &ApprovalRequest) -> Vec<Line> {
     vec![
-        Line::new(Role::Dim, " state: ").then(format!("{}.", request.outcome_text())),
-        Line::new(Role::Dim, " reason: ").then(request.reason.clone()),
+        Line::new(Role::Dim, " state: ").append_plain(format!("{}.", request.outcome_text())),
+        Line::new(Role::Dim, " reason: ").append_plain(request.reason.clone()),
         Line::plain(" ")
-            .and(Role::Key, "Enter")
-            .then(if request.state == ApprovalState::Waiting {
+            .append_styled(Role::Key, "Enter")
+            .append_plain(if request.state == ApprovalState::Waiting {
                 " opens the request, to approve or refuse it."
             } else {
                 " opens the request."

@@ -1,30 +1,30 @@
 //! The entries of the audit log on the Log screen.
 
-use crate::ui::widgets::rows::span;
+use crate::ui::widgets::rows::styled_span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
-use crate::world::World;
-use guard::action::step_label;
+use crate::world::ConsoleData;
+use guard::action::recovery_step_label;
 use guard::log::LogEntry;
 use payments::ids::LogId;
-use payments::time::clock;
+use payments::time::format_time_of_day;
 
-/// The prefix that the database gives to the outcome of a break-glass action.
-const GLASS: &str = "BREAK GLASS";
+/// The prefix that the database gives to the logged outcome of an action that was run without approval (break-glass).
+const BREAK_GLASS_PREFIX: &str = "BREAK GLASS";
 
-pub const COLUMNS: &[Column] = &[
-    Column::text("ID", 7, 3),
-    Column::text("TIME", 9, 0),
-    Column::text("WHO", 8, 1).up_to(14),
-    Column::text("ENTRY", 7, 4),
-    Column::text("WHAT", 10, 0).up_to(20),
-    Column::ids("TARGET", 16, 1).up_to(40),
-    Column::text("RESULT", 9, 0).up_to(14),
-    Column::text("TICKET", 9, 5).up_to(12),
+pub const LOG_ENTRY_COLUMNS: &[Column] = &[
+    Column::for_text("ID", 7, 3),
+    Column::for_text("TIME", 9, 0),
+    Column::for_text("WHO", 8, 1).with_max_width(14),
+    Column::for_text("ENTRY", 7, 4),
+    Column::for_text("WHAT", 10, 0).with_max_width(20),
+    Column::for_ids("TARGET", 16, 1).with_max_width(40),
+    Column::for_text("RESULT", 9, 0).with_max_width(14),
+    Column::for_text("TICKET", 9, 5).with_max_width(12),
 ];
 
-/// An entry by its number.
-pub fn entry(world: &World, id: LogId) -> Option<&LogEntry> {
+/// Returns the audit log entry with this id.
+pub fn find_log_entry(world: &ConsoleData, id: LogId) -> Option<&LogEntry> {
     world
         .snapshot()?
         .log
@@ -33,12 +33,12 @@ pub fn entry(world: &World, id: LogId) -> Option<&LogEntry> {
         .find(|entry| entry.id == id)
 }
 
-/// Returns the sign and style for an entry's result.
-fn role_of(entry: &LogEntry) -> (&'static str, Role) {
+/// Returns the severity marker and style for the result of an audit log entry.
+fn log_result_marker_and_style(entry: &LogEntry) -> (&'static str, Role) {
     if entry
         .detail
         .as_ref()
-        .is_some_and(|detail| detail.starts_with(GLASS))
+        .is_some_and(|detail| detail.starts_with(BREAK_GLASS_PREFIX))
     {
         return ("!!", Role::Critical);
     }
@@ -49,50 +49,53 @@ fn role_of(entry: &LogEntry) -> (&'static str, Role) {
     }
 }
 
-/// Returns the cells of an exported entry, with the names that the database stores.
-pub fn cells(entry: &LogEntry) -> Vec<Span> {
+/// Returns the cells of an exported audit log entry, with the names that the database stores.
+pub fn log_entry_export_cells(entry: &LogEntry) -> Vec<Span> {
     let target = entry.target.as_ref().map(ToString::to_string);
-    cells_with(entry, &entry.action, target)
+    log_entry_cells(entry, &entry.action, target)
 }
 
-/// Returns the cells on the screen, which has no column for the entry's id.
-pub fn shown(world: &World, entry: &LogEntry) -> Vec<Span> {
-    let target = entry.target.as_ref().map(|id| world.name_of(id));
-    let mut cells = cells_with(entry, step_label(&entry.action), target);
+/// Returns the cells of an audit log entry for the screen, which has no column for the entry's id.
+pub fn log_entry_screen_cells(world: &ConsoleData, entry: &LogEntry) -> Vec<Span> {
+    let target = entry
+        .target
+        .as_ref()
+        .map(|id| world.payment_display_label(id));
+    let mut cells = log_entry_cells(entry, recovery_step_label(&entry.action), target);
     cells.remove(1);
     cells
 }
 
-fn cells_with(entry: &LogEntry, action: &str, target: Option<String>) -> Vec<Span> {
-    let (sign, role) = role_of(entry);
+fn log_entry_cells(entry: &LogEntry, action: &str, target: Option<String>) -> Vec<Span> {
+    let (sign, role) = log_result_marker_and_style(entry);
     vec![
-        span(role, sign),
-        span(Role::Normal, entry.id.to_string()),
-        span(Role::Normal, clock(entry.at)),
-        span(
+        styled_span(role, sign),
+        styled_span(Role::Normal, entry.id.to_string()),
+        styled_span(Role::Normal, format_time_of_day(entry.at)),
+        styled_span(
             Role::Normal,
             entry
                 .operator
                 .as_ref()
                 .map_or_else(|| entry.session_user.clone(), ToString::to_string),
         ),
-        span(Role::Normal, entry.entry.clone()),
-        span(Role::Normal, action),
-        span(Role::Normal, target.unwrap_or_else(|| "-".to_owned())),
-        span(role, entry.result.clone().unwrap_or_else(|| "-".to_owned())),
-        span(
+        styled_span(Role::Normal, entry.entry.clone()),
+        styled_span(Role::Normal, action),
+        styled_span(Role::Normal, target.unwrap_or_else(|| "-".to_owned())),
+        styled_span(role, entry.result.clone().unwrap_or_else(|| "-".to_owned())),
+        styled_span(
             Role::Normal,
             entry.ticket.clone().unwrap_or_else(|| "-".to_owned()),
         ),
     ]
 }
 
-/// Returns the details of the entry under the cursor.
-pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
-    let (_, role) = role_of(entry);
+/// Returns the details of the audit log entry under the cursor.
+pub fn log_entry_detail_lines(entry: &LogEntry) -> Vec<Line> {
+    let (_, role) = log_result_marker_and_style(entry);
     let mut lines = Vec::new();
     if let Some(reason) = &entry.reason {
-        lines.push(Line::new(Role::Dim, " reason: ").then(reason.clone()));
+        lines.push(Line::new(Role::Dim, " reason: ").append_plain(reason.clone()));
     }
     if let Some(detail) = &entry.detail {
         let role = if role == Role::Critical {
@@ -100,7 +103,7 @@ pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
         } else {
             Role::Normal
         };
-        lines.push(Line::new(Role::Dim, " detail: ").and(role, detail.clone()));
+        lines.push(Line::new(Role::Dim, " detail: ").append_styled(role, detail.clone()));
     }
     let plan = entry
         .plan_hash

@@ -1,12 +1,12 @@
 //! The time axis that all charts of a screen share, and what the database reports for it. Nothing
 //! here depends on when this console was opened: two consoles show the same charts.
 
-use payments::rates::{Minute, Rates};
+use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
 
-/// Lengths an axis can have: 5 and 15 minutes, 1, 6 and 24 hours.
-const LENGTHS: [Seconds; 5] = [
+/// The durations that a time axis can span: 5 and 15 minutes, and 1, 6 and 24 hours.
+const AXIS_DURATIONS: [Seconds; 5] = [
     Seconds(300),
     Seconds(900),
     Seconds(3_600),
@@ -15,25 +15,25 @@ const LENGTHS: [Seconds; 5] = [
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Axis {
+pub struct TimeAxis {
     pub to: Instant,
     pub length: Seconds,
 }
 
-impl Axis {
-    /// The shortest one on which the incident takes three quarters at most.
+impl TimeAxis {
+    /// Returns the shortest time axis on which the incident takes up at most three quarters of the length.
     pub fn for_incident(began: Option<Instant>, now: Instant) -> Self {
         let age = began.map_or(0, |began| time::age(began, now).0);
         let fits = |length: &&Seconds| age.saturating_mul(4) <= length.0.saturating_mul(3);
         let longest = Seconds(86_400);
         Self {
             to: now,
-            length: LENGTHS.iter().find(fits).copied().unwrap_or(longest),
+            length: AXIS_DURATIONS.iter().find(fits).copied().unwrap_or(longest),
         }
     }
 
-    /// Its length in words.
-    pub fn label(&self) -> &'static str {
+    /// Returns the duration of the axis as text, such as `15 min`.
+    pub fn duration_label(&self) -> &'static str {
         match self.length.0 {
             0..=300 => "5 min",
             301..=900 => "15 min",
@@ -43,17 +43,20 @@ impl Axis {
         }
     }
 
-    pub fn from(&self) -> Instant {
+    pub fn start_time(&self) -> Instant {
         self.length.before(self.to)
     }
 
-    /// In which of so many equal parts a moment lies.
-    pub fn place(&self, at: Instant, parts: usize) -> Option<usize> {
-        if at < self.from() || at > self.to {
+    /// Divides the axis into `parts` equal buckets, and returns the index of the bucket that contains `at`.
+    pub fn bucket_index(&self, at: Instant, parts: usize) -> Option<usize> {
+        if at < self.start_time() || at > self.to {
             return None;
         }
-        let passed =
-            usize::try_from(at.signed_duration_since(self.from()).num_milliseconds()).ok()?;
+        let passed = usize::try_from(
+            at.signed_duration_since(self.start_time())
+                .num_milliseconds(),
+        )
+        .ok()?;
         let whole = usize::try_from(self.length.0).ok()?.checked_mul(1000)?;
         Some(
             passed
@@ -63,16 +66,17 @@ impl Axis {
         )
     }
 
-    /// The ends of so many equal parts.
-    fn ends(self, parts: usize) -> impl Iterator<Item = Instant> {
+    /// Divides the axis into `parts` equal buckets, and returns the end time of each.
+    fn bucket_end_times(self, parts: usize) -> impl Iterator<Item = Instant> {
         let parts = u64::try_from(parts).unwrap_or(1).max(1);
         (1..=parts).map(move |nth| {
             Seconds(self.length.0.saturating_mul(parts.saturating_sub(nth)) / parts).before(self.to)
         })
     }
 
-    /// How many of these records had begun by the end of each part. `read_to`: those that began later were not listed.
-    pub fn began(
+    /// Returns how many of the records had begun by the end of each of `parts` equal buckets. Records that began after
+    /// `read_to` were not listed.
+    pub fn cumulative_record_counts(
         &self,
         records: &[&Record],
         read_to: Option<Instant>,
@@ -82,7 +86,7 @@ impl Axis {
         times.sort_unstable();
         let begun = |end: Instant| times.partition_point(|at| *at <= end);
         let listed = |end: &Instant| read_to.is_none_or(|to| *end <= to);
-        self.ends(parts)
+        self.bucket_end_times(parts)
             .map(|end| {
                 Some(end)
                     .filter(listed)
@@ -91,20 +95,22 @@ impl Axis {
             .collect()
     }
 
-    /// A value of the minute in which each part ends. Minutes that nobody read are `None`.
-    pub fn per_minute(
+    /// Returns, for each of `parts` equal buckets, the value that `pick` takes from the HTTP response counts of the
+    /// minute in which the bucket ends. Minutes that were not read give `None`.
+    pub fn response_counts_by_bucket(
         &self,
-        rates: &Rates,
+        rates: &ResponseCountsPerMinute,
         parts: usize,
-        pick: impl Fn(Minute) -> u64,
+        pick: impl Fn(ResponseCounts) -> u64,
     ) -> Vec<Option<u64>> {
-        let minutes = rates.series(Rates::KEPT, self.to, pick);
+        let minutes =
+            rates.per_minute_series(ResponseCountsPerMinute::RETAINED_MINUTES, self.to, pick);
         let minute = |at: Instant| at.timestamp().div_euclid(60);
         let value = |end: Instant| {
             let back = usize::try_from(minute(self.to).checked_sub(minute(end))?).ok()?;
             minutes.iter().rev().nth(back).copied().flatten()
         };
-        self.ends(parts).map(value).collect()
+        self.bucket_end_times(parts).map(value).collect()
     }
 }
 
@@ -119,7 +125,7 @@ mod tests {
     #[test]
     fn the_axis_follows_the_age_of_the_incident() {
         let length = |age| {
-            Axis::for_incident(Some(Seconds(age).before(now())), now())
+            TimeAxis::for_incident(Some(Seconds(age).before(now())), now())
                 .length
                 .0
         };
@@ -127,38 +133,38 @@ mod tests {
             [37, 240, 2_400, 20_000, 900_000].map(length),
             [300, 900, 3_600, 86_400, 86_400]
         );
-        assert_eq!(Axis::for_incident(None, now()).length.0, 300);
+        assert_eq!(TimeAxis::for_incident(None, now()).length.0, 300);
     }
 
     #[test]
     fn a_moment_has_its_true_place() {
-        let axis = Axis {
+        let axis = TimeAxis {
             to: now(),
             length: Seconds(300),
         };
-        assert_eq!(axis.place(now(), 60), Some(59));
-        assert_eq!(axis.place(Seconds(150).before(now()), 60), Some(30));
-        assert_eq!(axis.place(Seconds(301).before(now()), 60), None);
+        assert_eq!(axis.bucket_index(now(), 60), Some(59));
+        assert_eq!(axis.bucket_index(Seconds(150).before(now()), 60), Some(30));
+        assert_eq!(axis.bucket_index(Seconds(301).before(now()), 60), None);
     }
 
     #[test]
     fn minutes_that_nobody_read_are_gaps() {
-        let mut rates = Rates::default();
+        let mut rates = ResponseCountsPerMinute::default();
         rates.add(
             Seconds(60).before(now()),
-            Minute {
+            ResponseCounts {
                 requests: 100,
                 conflict: 5,
-                ..Minute::default()
+                ..ResponseCounts::default()
             },
             now(),
         );
         rates.known_since = Some(Seconds(60).before(now()));
-        let axis = Axis {
+        let axis = TimeAxis {
             to: now(),
             length: Seconds(300),
         };
-        let seen = axis.per_minute(&rates, 5, |minute| minute.conflict);
+        let seen = axis.response_counts_by_bucket(&rates, 5, |minute| minute.conflict);
         assert_eq!(seen, [None, None, None, Some(5), Some(0)]);
     }
 }

@@ -2,34 +2,40 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::widgets::panel::wrapped;
+use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use monitor::store_error::StoreError;
-use payments::time::{Now, clock, format_duration, until};
+use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
-pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+pub fn draw_connection_details(world: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
     let latest_poll = &world.latest_poll;
     let mut lines = vec![];
     if let Some(last) = latest_poll.errors.back() {
-        lines.push(Line::new(Role::Critical, "  Why: ").then(last.why.to_string()));
+        lines.push(Line::new(Role::Critical, "  Why: ").append_plain(last.why.to_string()));
         let next = latest_poll.next_try.filter(|next| *next > now.0);
         let next = next.map_or_else(
             || "trying now".into(),
-            |next| format!("next try in {}", format_duration(until(next, now.0))),
+            |next| format!("next try in {}", format_duration(time_until(next, now.0))),
         );
         lines.push(
             Line::plain(format!(
                 "  Failed attempts in a row: {}; {next} (press ",
-                latest_poll.failures()
+                latest_poll.consecutive_failures()
             ))
-            .and(Role::Key, "r")
-            .then(" to try now)."),
+            .append_styled(Role::Key, "r")
+            .append_plain(" to try now)."),
         );
         let errors: Vec<String> = latest_poll
             .errors
             .iter()
-            .map(|e| format!("{} {}", clock(e.at.0), short(&e.why)))
+            .map(|e| {
+                format!(
+                    "{} {}",
+                    format_time_of_day(e.at.0),
+                    store_error_label(&e.why)
+                )
+            })
             .collect();
         lines.push(Line::new(Role::Dim, format!("  {}", errors.join("  "))));
     }
@@ -39,11 +45,11 @@ pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) 
     lines.push(Line::plain(
         "  The console stays open and keeps trying. It never exits by itself.",
     ));
-    let lines = wrapped(&lines, usize::from(area.width), canvas);
-    canvas.lines(area, &lines);
+    let lines = wrap_lines(&lines, usize::from(area.width), canvas);
+    canvas.draw_lines(area, &lines);
 }
 
-fn short(error: &StoreError) -> &'static str {
+fn store_error_label(error: &StoreError) -> &'static str {
     use StoreError as E;
     match error {
         E::Unreachable { .. } => "unreachable",

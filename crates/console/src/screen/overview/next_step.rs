@@ -1,30 +1,30 @@
 //! The one next step of the Overview. The coach of a drill repeats it.
 
-use super::Item;
-use super::story::item_of;
+use super::OverviewLinkTarget;
+use super::story::link_target_for_alarm;
 use crate::ui::{Line, Role};
-use crate::world::open_payments::Selection;
-use crate::world::{Acting, World};
-use guard::action::step_label;
+use crate::world::open_payments::OverviewPaymentGroup;
+use crate::world::{ConsoleData, WriteMode};
+use guard::action::recovery_step_label;
 use guard::approval::ApprovalRequest;
 use guard::payment_state::PaymentState;
 use monitor::approvals;
-use monitor::survey::Split;
+use monitor::survey::PaymentStateBreakdown;
 use payments::money::Count;
 use payments::record::Record;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NextStep {
-    /// The key that takes the step, if it is taken in this console.
+pub struct SuggestedAction {
+    /// The key that performs the suggested action, if it is performed in this console.
     pub key: Option<&'static str>,
     pub what: String,
     pub note: &'static str,
-    /// What Enter opens for it.
-    pub item: Option<Item>,
+    /// What Enter opens for this suggested action.
+    pub item: Option<OverviewLinkTarget>,
 }
 
-impl NextStep {
-    fn press(key: &'static str, what: String, note: &'static str) -> Self {
+impl SuggestedAction {
+    fn with_key(key: &'static str, what: String, note: &'static str) -> Self {
         Self {
             key: Some(key),
             what,
@@ -33,84 +33,94 @@ impl NextStep {
         }
     }
 
-    fn open(item: Item, what: String) -> Self {
+    fn with_link_target(item: OverviewLinkTarget, what: String) -> Self {
         Self {
             item: Some(item),
-            ..Self::press("Enter", what, "")
+            ..Self::with_key("Enter", what, "")
         }
     }
 
     fn without_key(what: String) -> Self {
         Self {
             key: None,
-            ..Self::press("", what, "")
+            ..Self::with_key("", what, "")
         }
     }
 
     pub fn line(&self) -> Line {
         let key = self.key.map(|key| format!("{key}  ")).unwrap_or_default();
         Line::new(Role::Key, key)
-            .then(self.what.clone())
-            .and(Role::Dim, self.note)
+            .append_plain(self.what.clone())
+            .append_styled(Role::Dim, self.note)
     }
 }
 
-/// Returns the next step, or `None` if there is nothing to do.
-pub fn next_step(world: &World, split: &Split) -> Option<NextStep> {
-    let (snapshot, assessment) = world.assessed()?;
-    let requests = approvals::waiting(snapshot).unwrap_or_default();
-    let is_own = |request: &&&ApprovalRequest| request.is_of(&world.setup.context);
+/// Returns the action that the Overview suggests to the operator, or `None` if there is nothing to do.
+pub fn suggest_next_action(
+    world: &ConsoleData,
+    split: &PaymentStateBreakdown,
+) -> Option<SuggestedAction> {
+    let (snapshot, assessment) = world.snapshot_with_alarms()?;
+    let requests = approvals::requests_awaiting_approval(snapshot).unwrap_or_default();
+    let is_own =
+        |request: &&&ApprovalRequest| request.is_from_current_operator(&world.setup.context);
     if let Some(request) = requests.iter().find(|request| !is_own(request)) {
-        return Some(review(world, request));
+        return Some(suggest_reviewing_approval(world, request));
     }
-    let Some(first) = assessment.shown().first().copied() else {
-        return resume(world, split);
+    let Some(first) = assessment.alarms_to_show().first().copied() else {
+        return suggest_resuming_payments(world, split);
     };
-    let can_ask = !world.waiting().is_empty() && !world.setup.context.terms.is_empty();
+    let can_ask = !world.unresolved_records().is_empty() && !world.setup.context.terms.is_empty();
     if assessment.waiting.is_none() || !can_ask {
-        return Some(NextStep {
-            item: item_of(first).filter(|_| assessment.waiting.is_none()),
-            ..NextStep::without_key(first.next.clone())
+        return Some(SuggestedAction {
+            item: link_target_for_alarm(first).filter(|_| assessment.waiting.is_none()),
+            ..SuggestedAction::without_key(first.next.clone())
         });
     }
     if requests
         .iter()
-        .any(|one| approvals::group_of(one).is_some())
+        .any(|one| approvals::group_plan_id(one).is_some())
     {
         let what = "wait for the approver of your plan, and then press F to run it";
-        return Some(NextStep::without_key(what.to_owned()));
+        return Some(SuggestedAction::without_key(what.to_owned()));
     }
-    let step = resume(world, split)
-        .or_else(|| open_for_person(world))
-        .or_else(|| ask(world, split));
+    let step = suggest_resuming_payments(world, split)
+        .or_else(|| suggest_manual_decision(world))
+        .or_else(|| suggest_provider_lookup(world, split));
     Some(step.unwrap_or_else(|| {
         let what = "write the incident report; what is left is escalated or waiting";
-        NextStep::press("e", what.to_owned(), "")
+        SuggestedAction::with_key("e", what.to_owned(), "")
     }))
 }
 
-fn review(world: &World, request: &ApprovalRequest) -> NextStep {
+fn suggest_reviewing_approval(world: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
     let what = format!(
         "review the plan of {}: {}",
         request.operator,
-        approvals::describe(request)
+        approvals::describe_requested_action(request)
     );
-    NextStep {
+    SuggestedAction {
         note: match world.setup.acting {
-            Acting::On => "",
-            Acting::Off => " (approving needs --act)",
+            WriteMode::On => "",
+            WriteMode::Off => " (approving needs --act)",
         },
-        ..NextStep::open(Item::Approval(request.id.clone(), request.number), what)
+        ..SuggestedAction::with_link_target(
+            OverviewLinkTarget::Approval(request.id.clone(), request.number),
+            what,
+        )
     }
 }
 
-fn resume(world: &World, split: &Split) -> Option<NextStep> {
+fn suggest_resuming_payments(
+    world: &ConsoleData,
+    split: &PaymentStateBreakdown,
+) -> Option<SuggestedAction> {
     let count: usize = split.finishable.values().sum();
     let steps: Vec<String> = split
         .finishable
         .iter()
         .map(|(step, some)| {
-            let label = step_label(step);
+            let label = recovery_step_label(step);
             match label.strip_prefix("mark ") {
                 Some(result) if *some < count => format!("{some} {result}"),
                 Some(result) => result.to_owned(),
@@ -119,50 +129,74 @@ fn resume(world: &World, split: &Split) -> Option<NextStep> {
         })
         .collect();
     let note = match world.setup.acting {
-        Acting::On => " (shows the plan first)",
-        Acting::Off => " (restart with --act first)",
+        WriteMode::On => " (shows the plan first)",
+        WriteMode::Off => " (restart with --act first)",
     };
     let what = format!("resume {count}: mark {}", steps.join(", "));
-    (count > 0).then(|| NextStep::press("F", what, note))
+    (count > 0).then(|| SuggestedAction::with_key("F", what, note))
 }
 
-fn open_for_person(world: &World) -> Option<NextStep> {
-    let mut left: Vec<&Record> = world.waiting();
-    left.retain(|record| world.needs_person(record));
-    let first = left.iter().min_by_key(|record| world.state_of(record))?;
-    let state = world.state_of(first).map_or("", PaymentState::label);
+fn suggest_manual_decision(world: &ConsoleData) -> Option<SuggestedAction> {
+    let mut left: Vec<&Record> = world.unresolved_records();
+    left.retain(|record| world.needs_manual_attention(record));
+    let first = left
+        .iter()
+        .min_by_key(|record| world.payment_state_at_provider(record))?;
+    let state = world
+        .payment_state_at_provider(first)
+        .map_or("", PaymentState::label);
     let more = match left.len() - 1 {
         0 => String::new(),
         more => format!(" ({more} more after it)"),
     };
-    let what = format!("decide on {}: {state}{more}", world.name_of(&first.id));
-    Some(NextStep::open(Item::Payment(first.id.clone()), what))
+    let what = format!(
+        "decide on {}: {state}{more}",
+        world.payment_display_label(&first.id)
+    );
+    Some(SuggestedAction::with_link_target(
+        OverviewLinkTarget::Payment(first.id.clone()),
+        what,
+    ))
 }
 
-fn ask(world: &World, split: &Split) -> Option<NextStep> {
-    let provider = provider_name(world);
+fn suggest_provider_lookup(
+    world: &ConsoleData,
+    split: &PaymentStateBreakdown,
+) -> Option<SuggestedAction> {
+    let provider = common_provider_name(world);
     let snapshot = world.snapshot()?;
     if split.unasked.count > 0 && snapshot.survey.is_some() {
         let what = format!("list the payments while unstuck asks {provider}");
-        return Some(NextStep::open(Item::Payments(Selection::Unasked), what));
+        return Some(SuggestedAction::with_link_target(
+            OverviewLinkTarget::Payments(OverviewPaymentGroup::Unasked),
+            what,
+        ));
     }
-    let waiting = world.waiting();
+    let waiting = world.unresolved_records();
     let counted = snapshot.at_risk.as_ref().and_then(|all| all.count);
-    let counted = usize::try_from(counted.map_or(0, Count::least)).unwrap_or(usize::MAX);
+    let counted = usize::try_from(counted.map_or(0, Count::lower_bound)).unwrap_or(usize::MAX);
     let about = match waiting.len() {
-        _ if waiting.iter().all(|record| world.is_taken_up(&record.id)) => return None,
+        _ if waiting
+            .iter()
+            .all(|record| world.is_being_handled(&record.id)) =>
+        {
+            return None;
+        }
         _ if split.unasked.count == 0 => "the payments that are not final, in a while".to_owned(),
         listed if counted > listed => format!("the {listed} oldest payments"),
         1 => "this payment".to_owned(),
         all => format!("all {all}"),
     };
     let what = format!("ask {provider} about {about}");
-    Some(NextStep::press("L", what, " (read-only)"))
+    Some(SuggestedAction::with_key("L", what, " (read-only)"))
 }
 
 /// Names the provider of the open payments, if they all have the same.
-pub(super) fn provider_name(world: &World) -> &str {
-    let open = world.waiting().into_iter().chain(world.set_aside());
+pub(super) fn common_provider_name(world: &ConsoleData) -> &str {
+    let open = world
+        .unresolved_records()
+        .into_iter()
+        .chain(world.risk_free_open_payments());
     let mut names = open.filter_map(|record| Some(record.provider.as_ref()?.as_str()));
     match names.next() {
         Some(first) if names.all(|other| other == first) => first,

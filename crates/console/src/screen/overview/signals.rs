@@ -3,47 +3,64 @@
 
 use ratatui::layout::Rect;
 
-use super::axis::Axis;
-use super::level_role;
-use crate::ui::layout::{bottom, top};
-use crate::ui::widgets::spark::bars;
+use super::axis::TimeAxis;
+use super::style_for_alarm_level;
+use crate::ui::layout::{split_bottom, split_top};
+use crate::ui::widgets::spark::sparkline_text;
 use crate::ui::{Canvas, Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use monitor::alarm::{self, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
-use payments::rates::{Minute, Rates};
+use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::rule::{RuleReport, RuleState};
-use payments::text::wide::{Align, Keep, fit};
+use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use payments::time::{Seconds, age, format_duration};
 
-/// The number of bars in a signal's history.
-const BARS: usize = 8;
+/// The number of bars in the sparkline that shows a monitored signal's recent history.
+const SPARKLINE_BAR_COUNT: usize = 8;
 /// An open transaction is shown from this age on, because it slows down polls.
-const OLD_TRANSACTION: Seconds = Seconds(60);
+const MIN_TRANSACTION_AGE_SHOWN: Seconds = Seconds(60);
 
-pub fn view(world: &World, snapshot: &Snapshot, axis: Axis, canvas: &mut Canvas<'_>, area: Rect) {
+pub fn draw_metrics_table(
+    world: &ConsoleData,
+    snapshot: &Snapshot,
+    axis: TimeAxis,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+) {
     let charset = canvas.charset();
     let head = format!(
         "   {:<17}{:>7}  {:>7}   last {}",
         "SIGNAL",
         "now",
         "normal",
-        axis.label()
+        axis.duration_label()
     );
     let mut lines = vec![Line::new(Role::Dim, head)];
-    for row in rows(world, snapshot, axis) {
-        let role = level_role(row.level);
+    for row in all_metric_rows(world, snapshot, axis) {
+        let role = style_for_alarm_level(row.level);
         let sign = if row.level == Level::Ok {
             "  "
         } else {
-            row.level.sign()
+            row.level.line_marker()
         };
-        let name = fit(row.name, 17, Align::Left, Keep::Start, charset);
+        let name = fit_to_width(
+            row.name,
+            17,
+            Align::Left,
+            EndKeptOnTruncation::Start,
+            charset,
+        );
         let bars = if row.bars.is_empty() {
             String::new()
         } else {
-            bars(&row.bars, BARS, row.full, world.setup.look.glyphs)
+            sparkline_text(
+                &row.bars,
+                SPARKLINE_BAR_COUNT,
+                row.full,
+                world.setup.look.glyphs,
+            )
         };
         let quiet = if row.level == Level::Ok {
             Role::Dim
@@ -52,37 +69,37 @@ pub fn view(world: &World, snapshot: &Snapshot, axis: Axis, canvas: &mut Canvas<
         };
         lines.push(
             Line::new(role, format!("{sign} {name}{:>7}", row.now))
-                .and(Role::Dim, format!("  {:>7}   ", row.normal))
-                .and(quiet, bars),
+                .append_styled(Role::Dim, format!("  {:>7}   ", row.normal))
+                .append_styled(quiet, bars),
         );
     }
-    let providers = providers(snapshot);
+    let providers = provider_table_lines(snapshot);
     let room = usize::from(area.height).saturating_sub(lines.len() + 1);
     if !providers.is_empty() && room > providers.len() {
         lines.push(Line::empty());
         lines.extend(providers);
     }
-    let cost = console(world, snapshot);
-    let (upper, last) = bottom(area, u16::try_from(cost.len()).unwrap_or(1));
+    let cost = own_database_load_lines(world, snapshot);
+    let (upper, last) = split_bottom(area, u16::try_from(cost.len()).unwrap_or(1));
     if lines.len() < usize::from(upper.height) {
-        canvas.lines(last, &cost);
-        canvas.lines(upper, &lines);
+        canvas.draw_lines(last, &cost);
+        canvas.draw_lines(upper, &lines);
     } else {
-        canvas.lines(top(area, area.height).0, &lines);
+        canvas.draw_lines(split_top(area, area.height).0, &lines);
     }
 }
 
-struct Row {
+struct MetricTableRow {
     level: Level,
     name: &'static str,
     now: String,
     normal: String,
     bars: Vec<Option<u64>>,
-    /// The minimum value of a full bar.
+    /// The smallest value that a full-height bar of the sparkline can stand for.
     full: u64,
 }
 
-impl Row {
+impl MetricTableRow {
     fn not_known(name: &'static str) -> Self {
         Self {
             level: Level::NotKnown,
@@ -95,7 +112,11 @@ impl Row {
     }
 }
 
-fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
+fn all_metric_rows(
+    world: &ConsoleData,
+    snapshot: &Snapshot,
+    axis: TimeAxis,
+) -> Vec<MetricTableRow> {
     let names = [
         (Signal::Stuck, "stuck"),
         (Signal::Unknown, "unknown outcome"),
@@ -105,58 +126,59 @@ fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
         (Signal::Escalated, "escalated"),
         (Signal::Xmin, "open transaction"),
     ];
-    let mut rows: Vec<Row> = names
+    let mut rows: Vec<MetricTableRow> = names
         .into_iter()
-        .filter_map(|(signal, name)| pulse(world, snapshot, axis, signal, name))
+        .filter_map(|(signal, name)| metric_row_for_signal(world, snapshot, axis, signal, name))
         .collect();
     match &snapshot.rates {
-        Answer::Known { value, .. } => rows.extend(rates(world, value, axis)),
-        Answer::NotKnown { .. } => rows.push(Row::not_known("responses")),
+        Answer::Known { value, .. } => rows.extend(http_error_rate_rows(world, value, axis)),
+        Answer::NotKnown { .. } => rows.push(MetricTableRow::not_known("responses")),
         Answer::Off { .. } => {}
     }
-    rows.push(rules(&snapshot.rules));
+    rows.push(violated_rules_row(&snapshot.rules));
     rows
 }
 
-/// Returns a signal's row, or `None` if the signal is not mapped or is a secondary signal at zero.
-fn pulse(
-    world: &World,
+/// Returns the table row of a monitored signal, or `None` if the table mapping does not supply the signal or it is a
+/// secondary signal at zero.
+fn metric_row_for_signal(
+    world: &ConsoleData,
     snapshot: &Snapshot,
-    axis: Axis,
+    axis: TimeAxis,
     signal: Signal,
     name: &'static str,
-) -> Option<Row> {
+) -> Option<MetricTableRow> {
     if snapshot.signals_off.contains_key(&signal) {
         return None;
     }
     // A count of zero is not trusted while rows may be hidden or stale.
     let counted = snapshot
         .signal_count(signal)
-        .filter(|pulse| pulse.count.least() > 0 || snapshot.warnings.is_empty());
+        .filter(|pulse| pulse.count.lower_bound() > 0 || snapshot.warnings.is_empty());
     let Some(pulse) = counted else {
-        return (signal != Signal::Xmin).then(|| Row::not_known(name));
+        return (signal != Signal::Xmin).then(|| MetricTableRow::not_known(name));
     };
     let main = matches!(signal, Signal::Stuck | Signal::Unknown);
-    let mut now = pulse.count.short();
+    let mut now = pulse.count.format_compact();
     if signal == Signal::Xmin {
         let old = pulse
             .oldest
             .map(|start| age(start, snapshot.db_now))
-            .filter(|old| *old >= OLD_TRANSACTION)?;
+            .filter(|old| *old >= MIN_TRANSACTION_AGE_SHOWN)?;
         now = format_duration(old);
-    } else if !main && pulse.count.least() == 0 {
+    } else if !main && pulse.count.lower_bound() == 0 {
         return None;
     }
     let records: Vec<_> = match signal {
         Signal::Stuck => snapshot.stuck.value().into_iter().flatten().collect(),
         // On a team's own tables, every open payment that is late.
         Signal::Unknown if snapshot.signals_off.contains_key(&Signal::Pending) => world
-            .waiting()
+            .unresolved_records()
             .into_iter()
             .filter(|record| record.payment_status.is_some())
             .collect(),
         Signal::Unknown => {
-            let unknown = world.waiting().into_iter();
+            let unknown = world.unresolved_records().into_iter();
             unknown
                 .filter(|record| {
                     record.payment_status == Some(payments::payment::PaymentStatus::Unknown)
@@ -167,9 +189,10 @@ fn pulse(
             Vec::new()
         }
     };
-    let whole = u64::try_from(records.len()).is_ok_and(|listed| listed >= pulse.count.least());
+    let whole =
+        u64::try_from(records.len()).is_ok_and(|listed| listed >= pulse.count.lower_bound());
     let bars = if main && whole {
-        axis.began(&records, None, BARS)
+        axis.cumulative_record_counts(&records, None, SPARKLINE_BAR_COUNT)
     } else {
         Vec::new()
     };
@@ -177,8 +200,8 @@ fn pulse(
         || if main { "0".into() } else { String::new() },
         ToString::to_string,
     );
-    Some(Row {
-        level: alarm::level_of(pulse, &world.setup.normals),
+    Some(MetricTableRow {
+        level: alarm::signal_alarm_level(pulse, &world.setup.normals),
         name,
         now,
         normal,
@@ -187,44 +210,51 @@ fn pulse(
     })
 }
 
-fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
-    type Pick = fn(Minute) -> u64;
-    let kinds: [(&'static str, &str, Pick); 3] = [
+fn http_error_rate_rows(
+    world: &ConsoleData,
+    rates: &ResponseCountsPerMinute,
+    axis: TimeAxis,
+) -> Vec<MetricTableRow> {
+    type ResponseCountSelector = fn(ResponseCounts) -> u64;
+    let kinds: [(&'static str, &str, ResponseCountSelector); 3] = [
         ("409 key in use", "409", |minute| minute.conflict),
         ("422 other content", "422", |minute| minute.mismatch),
         ("503 try again", "503", |minute| minute.unavailable),
     ];
-    let sum = rates.over(Seconds(300), axis.to);
-    let mut rows: Vec<Row> = kinds
+    let sum = rates.sum_within_window(Seconds(300), axis.to);
+    let mut rows: Vec<MetricTableRow> = kinds
         .into_iter()
         .map(|(name, word, pick)| {
-            let share = sum.share(pick(sum));
+            let share = sum.per_mille_of_requests(pick(sum));
             let normal = world.setup.normals.get(word).copied();
             let level = if normal.is_some_and(|normal| share > Some(normal)) {
                 Level::Caution
             } else {
                 Level::Ok
             };
-            let bars = axis.per_minute(rates, BARS, |minute| {
-                minute.share(pick(minute)).unwrap_or(0)
+            let bars = axis.response_counts_by_bucket(rates, SPARKLINE_BAR_COUNT, |minute| {
+                minute.per_mille_of_requests(pick(minute)).unwrap_or(0)
             });
             // The scale goes up to at least 2 %, so that a low rate does not look alarming.
-            Row {
+            MetricTableRow {
                 level,
                 name,
-                now: share.map_or_else(|| "none".to_owned(), percent),
-                normal: normal.map_or_else(String::new, |normal| format!("<{}", percent(normal))),
+                now: share.map_or_else(|| "none".to_owned(), format_tenths_as_percent),
+                normal: normal.map_or_else(String::new, |normal| {
+                    format!("<{}", format_tenths_as_percent(normal))
+                }),
                 bars,
                 full: 20,
             }
         })
         .collect();
-    let requests = axis.per_minute(rates, BARS, |minute| minute.requests);
+    let requests =
+        axis.response_counts_by_bucket(rates, SPARKLINE_BAR_COUNT, |minute| minute.requests);
     // Show the last complete minute. It is not known if it began before the source was read.
     let whole = Seconds(120).before(axis.to);
     let known = rates.known_since.is_some_and(|since| since <= whole);
     let last = rates
-        .series(2, axis.to, |minute| minute.requests)
+        .per_minute_series(2, axis.to, |minute| minute.requests)
         .first()
         .copied()
         .flatten()
@@ -235,7 +265,7 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
         .get("answers")
         .map_or_else(String::new, ToString::to_string);
     let now = last.map_or_else(|| "?".into(), |last| last.to_string());
-    rows.push(Row {
+    rows.push(MetricTableRow {
         level: Level::Ok,
         name: "responses/min",
         now,
@@ -246,7 +276,7 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
     rows
 }
 
-fn rules(reports: &[RuleReport]) -> Row {
+fn violated_rules_row(reports: &[RuleReport]) -> MetricTableRow {
     let count = |wanted: fn(&RuleState) -> bool| {
         reports
             .iter()
@@ -260,11 +290,11 @@ fn rules(reports: &[RuleReport]) -> Row {
     let asked = count(|state| !matches!(state, RuleState::Off { .. }));
     let level = match (broken, unjudged) {
         (0, 0) if asked > 0 => Level::Ok,
-        (0, _) => return Row::not_known("rules violated"),
+        (0, _) => return MetricTableRow::not_known("rules violated"),
         _ => Level::Critical,
     };
     let normal = format!("of {asked}");
-    Row {
+    MetricTableRow {
         level,
         name: "rules violated",
         now: broken.to_string(),
@@ -274,11 +304,11 @@ fn rules(reports: &[RuleReport]) -> Row {
     }
 }
 
-fn percent(tenths: u64) -> String {
+fn format_tenths_as_percent(tenths: u64) -> String {
     format!("{}.{}%", tenths / 10, tenths % 10)
 }
 
-fn providers(snapshot: &Snapshot) -> Vec<Line> {
+fn provider_table_lines(snapshot: &Snapshot) -> Vec<Line> {
     let Some(providers) = snapshot
         .providers
         .value()
@@ -295,11 +325,11 @@ fn providers(snapshot: &Snapshot) -> Vec<Line> {
         let p95 = provider
             .p95_ms
             .map_or_else(|| "not known".into(), |ms| format!("{ms} ms"));
-        let name = fit(
+        let name = fit_to_width(
             provider.provider.as_str(),
             17,
             Align::Left,
-            Keep::Start,
+            EndKeptOnTruncation::Start,
             payments::text::glyphs::Charset::Unicode,
         );
         let late = if provider.timeouts > 0 {
@@ -309,15 +339,15 @@ fn providers(snapshot: &Snapshot) -> Vec<Line> {
         };
         let sign = if provider.timeouts > 0 { " !" } else { "  " };
         Line::new(late, format!("{sign} "))
-            .then(format!("{name}{:>7}", provider.calls))
-            .and(late, format!("  {:>7}", provider.timeouts))
-            .then(format!("   {p95}"))
+            .append_plain(format!("{name}{:>7}", provider.calls))
+            .append_styled(late, format!("  {:>7}", provider.timeouts))
+            .append_plain(format!("   {p95}"))
     }));
     lines
 }
 
 /// Describes this console's load on the database, and any excess privileges.
-fn console(world: &World, snapshot: &Snapshot) -> Vec<Line> {
+fn own_database_load_lines(world: &ConsoleData, snapshot: &Snapshot) -> Vec<Line> {
     let cost = snapshot.cost;
     let poll = format!(
         "   this console: {} queries, {} ms every {} s",

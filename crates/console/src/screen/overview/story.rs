@@ -1,45 +1,49 @@
 //! The Overview's summary: what is wrong, why, what to do, and the result of live reconciliation.
 
-use super::next_step::next_step;
-use super::{Item, Row, level_role};
+use super::next_step::suggest_next_action;
+use super::{OverviewLinkTarget, OverviewRow, style_for_alarm_level};
 use crate::place::ScreenId;
 use crate::retry_text;
 use crate::ui::{Line, Role};
-use crate::world::World;
-use crate::world::latest_poll::Freshness;
-use crate::world::open_payments::Selection;
-use monitor::alarm::{self, Alarm, Assessment, Level, MAY_BE_CHARGED, UNKNOWN_OUTCOME};
-use monitor::approvals::waiting_sentence;
-use monitor::cause::{self, Group};
+use crate::world::ConsoleData;
+use crate::world::latest_poll::DataFreshness;
+use crate::world::open_payments::OverviewPaymentGroup;
+use monitor::alarm::{
+    self, Alarm, AlarmAssessment, Level, MAY_BE_CHARGED_WARNING, UNKNOWN_OUTCOME_SUFFIX,
+};
+use monitor::approvals::pending_approvals_sentence;
+use monitor::cause::{self, RecordsWithSameCause};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::survey::Split;
-use monitor::trend::History;
+use monitor::survey::PaymentStateBreakdown;
+use monitor::trend::SignalCountHistory;
 use payments::rule::RuleReport;
 use payments::text::glyphs::Charset;
-use payments::time::{self, Instant, Now, Seconds, age, clock, spoken};
+use payments::time::{
+    self, Instant, Now, Seconds, age, format_duration_for_prose, format_time_of_day,
+};
 
 mod others;
 mod states;
 
-/// The maximum number of causes shown.
-const CAUSES: usize = 3;
-/// The maximum number of changes shown.
-const CHANGES: usize = 3;
+/// The maximum number of causes of stuck payments that the Overview shows.
+const MAX_CAUSES_SHOWN: usize = 3;
+/// The maximum number of recent changes, such as deploys, that the Overview shows.
+const MAX_CHANGE_EVENTS_SHOWN: usize = 3;
 /// The maximum length of a badge, so that it can be read at a glance.
-const BADGE: usize = 48;
-/// The width of a label.
-const LABEL: usize = 14;
-/// The maximum length of a cause or a change.
-const LONGEST: usize = 110;
+const MAX_BADGE_CHARS: usize = 48;
+/// The width of the label in front of a detail line of the Overview.
+const LABEL_WIDTH: usize = 14;
+/// The maximum length in characters of the text that describes an incident's cause, or a change such as a deploy.
+const MAX_DATABASE_TEXT_CHARS: usize = 110;
 
-/// Returns the items that Enter can open, in screen order.
-pub fn items(world: &World) -> Vec<Item> {
+/// Returns everything that Enter can open from the Overview, in screen order.
+pub fn overview_link_targets(world: &ConsoleData) -> Vec<OverviewLinkTarget> {
     let Some(snapshot) = world.snapshot() else {
         return vec![];
     };
     let mut items = Vec::new();
-    for item in rows(world, usize::MAX, Now(snapshot.db_now))
+    for item in overview_summary_rows(world, usize::MAX, Now(snapshot.db_now))
         .into_iter()
         .filter_map(|row| row.item)
     {
@@ -50,125 +54,137 @@ pub fn items(world: &World) -> Vec<Item> {
     items
 }
 
-pub(super) fn item_of(alarm: &Alarm) -> Option<Item> {
+pub(super) fn link_target_for_alarm(alarm: &Alarm) -> Option<OverviewLinkTarget> {
     if let Some(rule) = &alarm.rule {
-        return Some(Item::Rule(rule.clone()));
+        return Some(OverviewLinkTarget::Rule(rule.clone()));
     }
     if alarm.is_waiting_for_service() {
-        return Some(Item::Screen(ScreenId::LOG));
+        return Some(OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG));
     }
     if alarm.is_settlement() {
-        return Some(Item::Screen(ScreenId::SETTLEMENT));
+        return Some(OverviewLinkTarget::Screen(ScreenId::SETTLEMENT));
     }
     let Some(signal) = alarm.signal else {
         return alarm
-            .is_spike()
-            .then_some(Item::Screen(ScreenId::CONFLICTS));
+            .is_http_error_spike()
+            .then_some(OverviewLinkTarget::Screen(ScreenId::KEY_CONFLICTS));
     };
     let screen = match signal {
-        Signal::Stuck => ScreenId::STUCK,
-        Signal::Unknown | Signal::Pending => ScreenId::UNKNOWN,
-        Signal::Escalated => ScreenId::LOG,
+        Signal::Stuck => ScreenId::STUCK_PAYMENTS,
+        Signal::Unknown | Signal::Pending => ScreenId::UNKNOWN_OUTCOME,
+        Signal::Escalated => ScreenId::AUDIT_LOG,
         Signal::Outbox | Signal::Webhooks | Signal::Xmin => return None,
     };
-    Some(Item::Screen(screen))
+    Some(OverviewLinkTarget::Screen(screen))
 }
 
-/// Returns all rows, wrapped to `width`.
-pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
-    let Some((snapshot, assessment)) = world.assessed() else {
-        return nothing_yet(world);
+/// Returns all rows of the Overview's summary, wrapped to `width`.
+pub fn overview_summary_rows(world: &ConsoleData, width: usize, now: Now) -> Vec<OverviewRow> {
+    let Some((snapshot, assessment)) = world.snapshot_with_alarms() else {
+        return no_data_rows(world);
     };
-    let at = world.db_now(now);
-    let old = instead(world, snapshot, now);
-    let split = world.split();
-    let mut story = Story {
+    let at = world.database_time_for_ages(now);
+    let old = stale_data_advice(world, snapshot, now);
+    let split = world.group_payments_by_state();
+    let mut story = OverviewSummaryBuilder {
         rows: Vec::new(),
         width,
     };
-    match assessment.shown().first() {
+    match assessment.alarms_to_show().first() {
         None => {
-            story.calm(world, assessment, old);
-            story.states(world, snapshot, &split);
+            story.add_all_clear_line(world, assessment, old);
+            story.add_payment_state_table(world, snapshot, &split);
         }
         Some(first) => {
-            story.headline(&with_states(world, assessment, first, &split));
-            story.facts(
+            story.add_headline(&update_alarm_from_provider_data(
+                world, assessment, first, &split,
+            ));
+            story.add_amount_start_and_trend(
                 assessment,
                 first,
                 at,
-                trend(world, first, at).filter(|_| old.is_none()),
+                describe_trend(world, first, at).filter(|_| old.is_none()),
             );
             if assessment.waiting.is_some() {
-                story.states(world, snapshot, &split);
-                story.why(world, snapshot, at);
+                story.add_payment_state_table(world, snapshot, &split);
+                story.add_causes_section(world, snapshot, at);
             } else if !first.is_waiting_for_service() {
-                story.before(first, snapshot);
+                story.add_change_events_before_alarm(first, snapshot);
             }
         }
     }
-    let step = next_step(world, &split).filter(|_| old.is_none());
+    let step = suggest_next_action(world, &split).filter(|_| old.is_none());
     if let Some(old) = old {
-        story.labelled("DO", Line::plain(old), None);
+        story.add_labelled_line("DO", Line::plain(old), None);
     } else if let Some(step) = &step {
-        story.labelled("DO", step.line(), step.item.as_ref());
+        story.add_labelled_line("DO", step.line(), step.item.as_ref());
         if let Some(off) =
-            cause::recoverer_switched_off(snapshot).filter(|_| assessment.waiting.is_some())
+            cause::recovery_worker_off_event(snapshot).filter(|_| assessment.waiting.is_some())
         {
             let who = off.who.as_deref().unwrap_or("its owner");
             let then = format!("then ask {who} whether the recoverer can run again");
-            story.labelled("", Line::plain(then), None);
+            story.add_labelled_line("", Line::plain(then), None);
         }
     }
-    story.runbooks(world, assessment);
+    story.add_runbook_lines(world, assessment);
     let is_another_alarm = assessment.alarms.iter().any(Alarm::is_waiting_for_service);
-    if let Some(remark) = alarm::decided::remark(snapshot, assessment).filter(|_| !is_another_alarm)
+    if let Some(remark) = alarm::decided::waiting_for_service_remark(snapshot, assessment)
+        .filter(|_| !is_another_alarm)
     {
-        let line = Line::new(Role::Info, format!(" i {remark}. See tab ")).and(Role::Key, "8");
-        story.wrapped(&line, 3, None);
+        let line =
+            Line::new(Role::Info, format!(" i {remark}. See tab ")).append_styled(Role::Key, "8");
+        story.add_wrapped_line(&line, 3, None);
     }
-    story.others(world, snapshot, assessment);
+    story.add_other_alarms(world, snapshot, assessment);
     // A clean reconciliation is hidden when stale, and goes last so that it pushes no alarm off a
     // small screen.
     if old.is_none() {
-        story.agreement(world, snapshot, &split, at);
+        story.add_reconciliation_all_clear(world, snapshot, &split, at);
     }
-    story.set_aside(snapshot, &split);
+    story.add_payments_not_at_risk(snapshot, &split);
     for remark in &snapshot.remarks {
-        story.wrapped(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
+        story.add_wrapped_line(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
     }
-    let is_next = step.is_some_and(|step| matches!(step.item, Some(Item::Approval(..))));
-    if let Some(waits) = waiting_sentence(snapshot, at).filter(|_| !is_next) {
+    let is_next =
+        step.is_some_and(|step| matches!(step.item, Some(OverviewLinkTarget::Approval(..))));
+    if let Some(waits) = pending_approvals_sentence(snapshot, at).filter(|_| !is_next) {
         story.push(
-            Line::new(Role::Info, format!(" i {waits}. See tab ")).and(Role::Key, "8"),
+            Line::new(Role::Info, format!(" i {waits}. See tab ")).append_styled(Role::Key, "8"),
             None,
         );
     }
-    if let Some(line) = retry_text::overview_line(world, snapshot, now) {
+    if let Some(line) = retry_text::open_retries_summary_line(world, snapshot, now) {
         story.push(line, None);
     }
     story.rows
 }
 
 /// Brings the alarm about stuck payments up to date with what the provider has said about them.
-fn with_states(world: &World, assessment: &Assessment, alarm: &Alarm, split: &Split) -> Alarm {
+fn update_alarm_from_provider_data(
+    world: &ConsoleData,
+    assessment: &AlarmAssessment,
+    alarm: &Alarm,
+    split: &PaymentStateBreakdown,
+) -> Alarm {
     let mut alarm = alarm.clone();
     if assessment.waiting.is_none() {
         return alarm;
     }
-    if !split.shares.is_empty() || !world.has_records() {
-        alarm.what = alarm.what.replace(&format!(" or {UNKNOWN_OUTCOME}"), "");
-        alarm.what = alarm.what.replace(UNKNOWN_OUTCOME, "stuck");
+    if !split.shares.is_empty() || !world.has_idempotency_table() {
+        alarm.what = alarm
+            .what
+            .replace(&format!(" or {UNKNOWN_OUTCOME_SUFFIX}"), "");
+        alarm.what = alarm.what.replace(UNKNOWN_OUTCOME_SUFFIX, "stuck");
     }
     if split.shares.keys().any(|state| state.is_charged()) {
         alarm.consequence = alarm
             .consequence
-            .replace(MAY_BE_CHARGED, "Customers were charged.");
+            .replace(MAY_BE_CHARGED_WARNING, "Customers were charged.");
     }
     alarm
 }
 
-fn nothing_yet(world: &World) -> Vec<Row> {
+fn no_data_rows(world: &ConsoleData) -> Vec<OverviewRow> {
     let unfit = matches!(
         world.latest_poll.errors.back().map(|last| &last.why),
         Some(StoreError::CannotAnswer { .. })
@@ -178,77 +194,77 @@ fn nothing_yet(world: &World) -> Vec<Row> {
     } else {
         "wait for the first poll, or run: unstuck doctor"
     };
-    let badge =
-        Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then("   No data from the database yet.");
+    let badge = Line::new(Role::BadgeUnknown, " ? NOT KNOWN ")
+        .append_plain("   No data from the database yet.");
     [
         badge,
         Line::empty(),
-        Line::new(Role::Heading, "DO   ").then(next),
+        Line::new(Role::Heading, "DO   ").append_plain(next),
     ]
-    .map(|line| Row { line, item: None })
+    .map(|line| OverviewRow { line, item: None })
     .into()
 }
 
 /// Returns the advice for a stale snapshot, which replaces the advice of its alarms.
-fn instead(world: &World, snapshot: &Snapshot, now: Now) -> Option<&'static str> {
-    match world.freshness(now) {
-        Freshness::Lost(_) => {
+fn stale_data_advice(world: &ConsoleData, snapshot: &Snapshot, now: Now) -> Option<&'static str> {
+    match world.data_freshness(now) {
+        DataFreshness::Lost(_) => {
             Some("check the database first. The console keeps reconnecting; press r to try now.")
         }
-        Freshness::Stale(_) if snapshot.behind > Seconds(0) => {
+        DataFreshness::Stale(_) if snapshot.behind > Seconds(0) => {
             Some("connect to the primary. This standby is lagging, so the numbers are old.")
         }
-        Freshness::Stale(_) => Some("wait for the next poll; the numbers are old."),
-        Freshness::Paused(_) => Some("the display is paused. Press p to return to live data."),
-        Freshness::Waiting | Freshness::Fresh(_) | Freshness::Ageing(_) => None,
+        DataFreshness::Stale(_) => Some("wait for the next poll; the numbers are old."),
+        DataFreshness::Paused(_) => Some("the display is paused. Press p to return to live data."),
+        DataFreshness::Waiting | DataFreshness::Fresh(_) | DataFreshness::Ageing(_) => None,
     }
 }
 
-struct Story {
-    rows: Vec<Row>,
+struct OverviewSummaryBuilder {
+    rows: Vec<OverviewRow>,
     width: usize,
 }
 
-impl Story {
-    fn push(&mut self, line: Line, item: Option<Item>) {
-        self.rows.push(Row { line, item });
+impl OverviewSummaryBuilder {
+    fn push(&mut self, line: Line, item: Option<OverviewLinkTarget>) {
+        self.rows.push(OverviewRow { line, item });
     }
 
     /// Adds a line, wrapped with this indent.
-    fn wrapped(&mut self, line: &Line, indent: usize, item: Option<&Item>) {
+    fn add_wrapped_line(&mut self, line: &Line, indent: usize, item: Option<&OverviewLinkTarget>) {
         let rows = line.wrap(self.width.saturating_sub(3), indent, Charset::Unicode);
-        self.rows.extend(rows.into_iter().map(|line| Row {
+        self.rows.extend(rows.into_iter().map(|line| OverviewRow {
             line,
             item: item.cloned(),
         }));
     }
 
-    fn labelled(&mut self, label: &str, words: Line, item: Option<&Item>) {
-        self.wrapped(
-            &Line::new(Role::Heading, format!("{label:<5}")).join(words),
+    fn add_labelled_line(&mut self, label: &str, words: Line, item: Option<&OverviewLinkTarget>) {
+        self.add_wrapped_line(
+            &Line::new(Role::Heading, format!("{label:<5}")).append_line(words),
             5,
             item,
         );
     }
 
-    fn heading(&mut self, words: &str, more: &str) {
+    fn add_heading(&mut self, words: &str, more: &str) {
         self.push(Line::empty(), None);
         self.push(
-            Line::new(Role::Heading, words).and(Role::Dim, format!("   {more}")),
+            Line::new(Role::Heading, words).append_styled(Role::Dim, format!("   {more}")),
             None,
         );
     }
 
-    fn headline(&mut self, first: &Alarm) {
+    fn add_headline(&mut self, first: &Alarm) {
         let (badge, role) = match first.level {
             Level::Critical => ("!!", Role::BadgeCritical),
             Level::Caution => (" !", Role::BadgeCaution),
             // The sentence already says NOT KNOWN.
             Level::NotKnown | Level::Ok => {
-                return self.alarm(first.level, &first.sentence(), "", None);
+                return self.add_alarm_line(first.level, &first.full_message(), "", None);
             }
         };
-        let short = first.what.chars().count() <= BADGE;
+        let short = first.what.chars().count() <= MAX_BADGE_CHARS;
         let what = if short {
             first.what.to_uppercase()
         } else {
@@ -257,19 +273,19 @@ impl Story {
         let words = if short {
             first.consequence.clone()
         } else {
-            first.sentence()
+            first.full_message()
         };
         let line = Line::new(role, format!(" {badge} {what} "))
-            .then("   ")
-            .and(Role::Heading, words);
-        self.wrapped(&line, 4, None);
+            .append_plain("   ")
+            .append_styled(Role::Heading, words);
+        self.add_wrapped_line(&line, 4, None);
     }
 
     /// Adds the amount, the start time and the trend. A part that does not fit moves to the next
     /// row as a whole.
-    fn facts(
+    fn add_amount_start_and_trend(
         &mut self,
-        assessment: &Assessment,
+        assessment: &AlarmAssessment,
         first: &Alarm,
         at: Instant,
         trend: Option<String>,
@@ -282,56 +298,64 @@ impl Story {
         let money =
             (!first.consequence.contains(&money)).then(|| Line::plain(money.replace(" + ", " · ")));
         let since = first.since.map(|since| {
-            let is_exact = age(since, at) < Seconds(3_600) && !first.is_spike();
+            let is_exact = age(since, at) < Seconds(3_600) && !first.is_http_error_spike();
             let when = if is_exact {
-                clock(since)
+                format_time_of_day(since)
             } else {
-                time::since(since, at)
+                time::format_hh_mm_dated_unless_today(since, at)
             };
-            Line::new(Role::Dim, "since ").then(format!("{when} ({})", spoken(age(since, at))))
+            Line::new(Role::Dim, "since ").append_plain(format!(
+                "{when} ({})",
+                format_duration_for_prose(age(since, at))
+            ))
         });
         let mut row = Line::empty();
         for part in [money, since, trend.map(Line::plain)].into_iter().flatten() {
             let taken = row.width(Charset::Unicode);
             if taken > 0 && taken + part.width(Charset::Unicode) + 7 > self.width {
-                self.wrapped(&std::mem::take(&mut row), 4, None);
+                self.add_wrapped_line(&std::mem::take(&mut row), 4, None);
             }
-            row = row.then("    ").join(part);
+            row = row.append_plain("    ").append_line(part);
         }
-        self.wrapped(&row, 4, None);
+        self.add_wrapped_line(&row, 4, None);
     }
 
-    fn calm(&mut self, world: &World, assessment: &Assessment, old: Option<&str>) {
+    fn add_all_clear_line(
+        &mut self,
+        world: &ConsoleData,
+        assessment: &AlarmAssessment,
+        old: Option<&str>,
+    ) {
         let calm = &assessment.all_clear;
         let line = match old {
             // A stale snapshot without alarms says nothing about the present.
-            Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
+            Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").append_plain(format!(
                 "   The data is not current. At {}: {calm}",
-                world.latest_poll.as_of()
+                world.latest_poll.as_of_time_label()
             )),
-            None => Line::new(Role::Good, "ok   ").and(Role::Heading, calm.clone()),
+            None => Line::new(Role::Good, "ok   ").append_styled(Role::Heading, calm.clone()),
         };
-        self.wrapped(&line, 5, None);
+        self.add_wrapped_line(&line, 5, None);
     }
 
-    fn why(&mut self, world: &World, snapshot: &Snapshot, at: Instant) {
-        let groups = world.causes();
+    fn add_causes_section(&mut self, world: &ConsoleData, snapshot: &Snapshot, at: Instant) {
+        let groups = world.payments_grouped_by_cause();
         let Some(first) = groups.first() else { return };
-        self.heading("WHY", "");
-        let digits = first.count().len().max(2);
-        for (place, group) in groups.iter().take(CAUSES).enumerate() {
-            self.cause(group, digits);
+        self.add_heading("WHY", "");
+        let digits = first.count_label().len().max(2);
+        for (place, group) in groups.iter().take(MAX_CAUSES_SHOWN).enumerate() {
+            self.add_cause_line(group, digits);
             if place == 0 {
-                self.changes(
-                    &cause::changed_before(group.since, snapshot),
+                self.add_change_event_lines(
+                    &cause::change_events_before_incident(group.since, snapshot),
                     Some(group.since),
                 );
             }
         }
-        if groups.len() > CAUSES {
+        if groups.len() > MAX_CAUSES_SHOWN {
             let rest: usize = groups
                 .iter()
-                .skip(CAUSES)
+                .skip(MAX_CAUSES_SHOWN)
                 .map(|group| group.records.len())
                 .sum();
             self.push(
@@ -339,41 +363,45 @@ impl Story {
                     Role::Dim,
                     format!(
                         "{rest:>digits$} more with {} other causes",
-                        groups.len() - CAUSES
+                        groups.len() - MAX_CAUSES_SHOWN
                     ),
                 ),
                 None,
             );
         }
-        if let Some(off) = cause::recoverer_switched_off(snapshot) {
-            self.aside(
+        if let Some(off) = cause::recovery_worker_off_event(snapshot) {
+            self.add_detail_line(
                 "no recovery",
-                &format!("{} ({})", off.what, time::since(off.at, at)),
+                &format!(
+                    "{} ({})",
+                    off.what,
+                    time::format_hh_mm_dated_unless_today(off.at, at)
+                ),
             );
         }
     }
 
-    fn cause(&mut self, group: &Group, digits: usize) {
-        let count = group.count();
+    fn add_cause_line(&mut self, group: &RecordsWithSameCause, digits: usize) {
+        let count = group.count_label();
         let noun = if count == "1" { "payment " } else { "payments" };
         let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   "))
-            .then(shortened(&group.why));
-        let item = Item::Payments(Selection::Cause(group.why.clone()));
-        self.wrapped(&line, digits + 12, Some(&item));
+            .append_plain(truncate_database_text(&group.why));
+        let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::Cause(group.why.clone()));
+        self.add_wrapped_line(&line, digits + 12, Some(&item));
     }
 
-    /// Adds the changes before an alarm that has no waiting payments. A spike's start is known to
-    /// the minute, and a charge's time to the second.
-    fn before(&mut self, first: &Alarm, snapshot: &Snapshot) {
+    /// Adds the changes, such as deploys, that preceded an alarm without stuck payments. The start of an HTTP error
+    /// spike is known to the minute, and a charge's time to the second.
+    fn add_change_events_before_alarm(&mut self, first: &Alarm, snapshot: &Snapshot) {
         let Some(since) = first.since else { return };
-        let changes = cause::changed_before(
-            Seconds(if first.is_spike() { 60 } else { 1 }).after(since),
+        let changes = cause::change_events_before_incident(
+            Seconds(if first.is_http_error_spike() { 60 } else { 1 }).after(since),
             snapshot,
         );
-        self.heading(
+        self.add_heading(
             "WHY",
             if changes.is_empty() {
-                cause::NO_CAUSE
+                cause::NO_COMMON_CAUSE_TEXT
             } else {
                 "no proven cause; these are the known facts:"
             },
@@ -383,42 +411,48 @@ impl Story {
             .iter()
             .filter(|report| Some(&report.rule.id) == first.rule.as_ref());
         if let Some(oldest) = broken
-            .flat_map(RuleReport::breaches)
+            .flat_map(RuleReport::violations)
             .min_by_key(|breach| breach.at)
         {
-            self.aside("oldest case", &oldest.detail);
+            self.add_detail_line("oldest case", &oldest.detail);
         }
-        self.changes(&changes, Some(since).filter(|_| !first.is_spike()));
+        self.add_change_event_lines(
+            &changes,
+            Some(since).filter(|_| !first.is_http_error_spike()),
+        );
     }
 
-    fn changes(&mut self, changes: &[&ChangeEvent], since: Option<Instant>) {
-        for change in changes.iter().take(CHANGES) {
+    fn add_change_event_lines(&mut self, changes: &[&ChangeEvent], since: Option<Instant>) {
+        for change in changes.iter().take(MAX_CHANGE_EVENTS_SHOWN) {
             let when = match since.map(|since| age(change.at, since)) {
                 Some(Seconds(0)) => "just before".to_owned(),
-                Some(earlier) => format!("{} earlier", spoken(earlier)),
-                None => clock(change.at),
+                Some(earlier) => format!("{} earlier", format_duration_for_prose(earlier)),
+                None => format_time_of_day(change.at),
             };
-            self.aside(&when, &format!("{} {}", change.kind, change.what));
+            self.add_detail_line(&when, &format!("{} {}", change.kind, change.what));
         }
-        if changes.len() > CHANGES {
-            self.aside(
+        if changes.len() > MAX_CHANGE_EVENTS_SHOWN {
+            self.add_detail_line(
                 "",
-                &format!("and {} earlier changes", changes.len() - CHANGES),
+                &format!(
+                    "and {} earlier changes",
+                    changes.len() - MAX_CHANGE_EVENTS_SHOWN
+                ),
             );
         }
     }
 
-    fn aside(&mut self, label: &str, words: &str) {
-        let words = shortened(words);
-        self.wrapped(
-            &Line::new(Role::Dim, format!("     {label:<LABEL$} ")).then(words),
-            LABEL + 6,
+    fn add_detail_line(&mut self, label: &str, words: &str) {
+        let words = truncate_database_text(words);
+        self.add_wrapped_line(
+            &Line::new(Role::Dim, format!("     {label:<LABEL_WIDTH$} ")).append_plain(words),
+            LABEL_WIDTH + 6,
             None,
         );
     }
 
-    /// The team's runbooks for the alarms, the worst first.
-    fn runbooks(&mut self, world: &World, assessment: &Assessment) {
+    /// Adds the team's runbooks for the alarms, with the worst alarm first.
+    fn add_runbook_lines(&mut self, world: &ConsoleData, assessment: &AlarmAssessment) {
         let mut texts: Vec<&String> = assessment
             .alarms
             .iter()
@@ -426,42 +460,63 @@ impl Story {
             .collect();
         texts.dedup();
         for text in texts.into_iter().take(2) {
-            self.labelled("", Line::new(Role::Dim, "runbook ").then(text), None);
+            self.add_labelled_line(
+                "",
+                Line::new(Role::Dim, "runbook ").append_plain(text),
+                None,
+            );
         }
     }
 
-    fn alarm(&mut self, level: Level, what: &str, more: &str, item: Option<&Item>) {
-        let line = Line::new(level_role(level), format!("{} {what}", level.sign()))
-            .then(format!("   {more}"));
-        self.wrapped(&line, 3, item);
+    fn add_alarm_line(
+        &mut self,
+        level: Level,
+        what: &str,
+        more: &str,
+        item: Option<&OverviewLinkTarget>,
+    ) {
+        let line = Line::new(
+            style_for_alarm_level(level),
+            format!("{} {what}", level.line_marker()),
+        )
+        .append_plain(format!("   {more}"));
+        self.add_wrapped_line(&line, 3, item);
     }
 }
 
 /// Truncates text from the database, so that it cannot push the next step off the screen.
-fn shortened(text: &str) -> String {
+fn truncate_database_text(text: &str) -> String {
     text.chars()
-        .take(LONGEST)
-        .chain(text.chars().nth(LONGEST).map(|_| '…'))
+        .take(MAX_DATABASE_TEXT_CHARS)
+        .chain(text.chars().nth(MAX_DATABASE_TEXT_CHARS).map(|_| '…'))
         .collect()
 }
 
-/// Describes whether the count is rising or falling, or returns `None` if that is not known.
-fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
+/// Describes whether the number of stuck or unknown payments is rising or falling, or returns `None` if that is not
+/// known.
+fn describe_trend(world: &ConsoleData, first: &Alarm, at: Instant) -> Option<String> {
     let signal = first
         .signal
         .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
-    if let Some((peak_at, peak)) = world.histories.get(&signal).and_then(History::fell_from) {
+    if let Some((peak_at, peak)) = world
+        .histories
+        .get(&signal)
+        .and_then(SignalCountHistory::peak_if_falling)
+    {
         // The headline may count both signals together, so the peak says which one it is of.
-        let counted = if signal == Signal::Stuck || !world.has_records() {
+        let counted = if signal == Signal::Stuck || !world.has_idempotency_table() {
             "stuck"
         } else {
             "unknown"
         };
-        return Some(format!("down from {peak} {counted} at {}", clock(peak_at)));
+        return Some(format!(
+            "down from {peak} {counted} at {}",
+            format_time_of_day(peak_at)
+        ));
     }
     let snapshot = world.snapshot()?;
-    let waiting = world.waiting();
-    let counted = snapshot.signal_count(signal)?.count.least();
+    let waiting = world.unresolved_records();
+    let counted = snapshot.signal_count(signal)?.count.lower_bound();
     if u64::try_from(waiting.len()).is_ok_and(|listed| listed < counted) {
         return None;
     }

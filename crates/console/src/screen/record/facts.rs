@@ -2,77 +2,89 @@
 
 use std::cmp::Ordering;
 
-use super::summary::{key_left, lease, state_without_look_up};
+use super::summary::{describe_lease, provider_key_time_left_text, state_from_background_check};
 use crate::ui::{Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
-use payments::text::safe_value;
+use payments::text::safe_truncated_text;
 use payments::time::Now;
-use payments::time::{clock, dated};
-use triage::verdict::Triage;
+use payments::time::{format_time_dated_unless_today, format_time_of_day};
+use triage::verdict::SupportCaseVerdict;
 
-/// Returns the record's progress and its most used ids.
-pub fn short_lines(
-    world: &World,
+/// Returns the lines that show how far the payment got, and its most used ids.
+pub fn progress_and_id_lines(
+    world: &ConsoleData,
     id: &RecordId,
-    answer: Option<&Triage>,
+    answer: Option<&SupportCaseVerdict>,
     width: usize,
     now: Now,
 ) -> Vec<Line> {
-    let Some(record) = world.record(id) else {
+    let Some(record) = world.newest_record_version(id) else {
         return Vec::new();
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
-        Line::new(Role::Dim, format!("{name} ")).then(format!("{value}   "))
+        Line::new(Role::Dim, format!("{name} ")).append_plain(format!("{value}   "))
     };
-    let whose = match world.customer_of(record) {
+    let whose = match world.customer_label_of_record(record) {
         Some(customer) => fact("customer", customer.to_owned()),
         None => fact(
             "payment",
             or(record.payment.as_ref().map(ToString::to_string)),
         ),
     };
-    let order = fact("order", or(world.order_number_of(record))).join(whose);
-    let key = fact("provider remembers the key for", window(world, id, now));
-    let mut lines = match (progress(record), width >= WIDE) {
+    let order = fact("order", or(world.order_number_of_record(record))).append_line(whose);
+    let key = fact(
+        "provider remembers the key for",
+        provider_key_retention_text(world, id, now),
+    );
+    let mut lines = match (
+        payment_progress_lines(record),
+        width >= MIN_WIDTH_FOR_SIDE_IDS,
+    ) {
         (Some([marks, names]), true) => vec![
-            marks.then("      ").join(order),
-            names.then("      ").join(key),
+            marks.append_plain("      ").append_line(order),
+            names.append_plain("      ").append_line(key),
         ],
         (Some([marks, names]), false) => {
             vec![
                 marks,
                 names,
-                Line::plain("   ").join(order),
-                Line::plain("   ").join(key),
+                Line::plain("   ").append_line(order),
+                Line::plain("   ").append_line(key),
             ]
         }
-        (None, _) if !world.has_records() => vec![Line::plain("   ").join(order)],
-        (None, _) => vec![Line::plain("   ").join(order).join(key)],
+        (None, _) if !world.has_idempotency_table() => vec![Line::plain("   ").append_line(order)],
+        (None, _) => vec![Line::plain("   ").append_line(order).append_line(key)],
     };
     let attempt = record
         .attempt
         .map(|attempt| ("attempt", attempt.0.to_string()));
     let tries = attempt.into_iter().chain([
-        ("last error", last_error(world, id)),
-        ("next automatic try", next_try(world, now)),
+        ("last error", last_error_text(world, id)),
+        (
+            "next automatic try",
+            next_recovery_worker_run_text(world, now),
+        ),
     ]);
-    if record.status != RecordStatus::Done && world.has_records() {
+    if record.status != RecordStatus::Done && world.has_idempotency_table() {
         lines.push(tries.fold(Line::plain("   "), |line, (name, value)| {
-            line.join(fact(name, value))
+            line.append_line(fact(name, value))
         }));
     }
-    lines.extend(links(world, id).map(|(name, link)| Line::plain("   ").join(fact(name, link))));
-    lines.extend(crate::dashboard::lines(&crate::dashboard::of_record(
-        world, id,
-    )));
+    lines.extend(
+        configured_links_for_record(world, id)
+            .map(|(name, link)| Line::plain("   ").append_line(fact(name, link))),
+    );
+    lines.extend(crate::dashboard::dashboard_link_lines(
+        &crate::dashboard::record_dashboard_links(world, id),
+    ));
     // The verdict does not know what the background has found out.
-    let answer = answer.filter(|_| state_without_look_up(world, record).is_none());
+    let answer = answer.filter(|_| state_from_background_check(world, record).is_none());
     lines.extend(answer.map(|is| {
-        Line::new(Role::Dim, "   for the customer: ").then(format!(
+        Line::new(Role::Dim, "   for the customer: ").append_plain(format!(
             "{}, confidence {}",
             is.verdict.as_str(),
             is.confidence.as_str()
@@ -81,17 +93,17 @@ pub fn short_lines(
     lines
 }
 
-/// The team's links for which the record has every value, by name.
-pub fn links<'w>(world: &'w World, id: &'w RecordId) -> impl Iterator<Item = (&'w String, String)> {
-    world
-        .setup
-        .team
-        .links
-        .iter()
-        .filter_map(|(name, link)| Some((name, link.to(world.record(id)?)?)))
+/// Returns the name and URL of each of the team's link templates for which the record has every value.
+pub fn configured_links_for_record<'w>(
+    world: &'w ConsoleData,
+    id: &'w RecordId,
+) -> impl Iterator<Item = (&'w String, String)> {
+    world.setup.team.links.iter().filter_map(|(name, link)| {
+        Some((name, link.url_for_record(world.newest_record_version(id)?)?))
+    })
 }
 
-fn last_error(world: &World, id: &RecordId) -> String {
+fn last_error_text(world: &ConsoleData, id: &RecordId) -> String {
     let facts = world.records.get(id);
     let Some((timeline, read_at)) =
         facts.and_then(|facts| Some((facts.timeline.value()?, facts.at)))
@@ -103,35 +115,44 @@ fn last_error(world: &World, id: &RecordId) -> String {
         .rfind(|entry| entry.lane != "operator" && entry.is_error());
     last.map_or_else(
         || "none stored".into(),
-        |entry| format!("{} at {}", entry.what, dated(entry.at, read_at)),
+        |entry| {
+            format!(
+                "{} at {}",
+                entry.what,
+                format_time_dated_unless_today(entry.at, read_at)
+            )
+        },
     )
 }
 
-/// Returns the next run of the service's recoverer, if the service reports it.
-fn next_try(world: &World, now: Now) -> String {
+/// Returns the time of the next run of the service's recovery worker as text, if the service reports it.
+fn next_recovery_worker_run_text(world: &ConsoleData, now: Now) -> String {
     let Some(snapshot) = world.snapshot() else {
         return "not known".into();
     };
     match (
-        cause::recoverer_switched_off(snapshot),
+        cause::recovery_worker_off_event(snapshot),
         snapshot
             .recoverer
             .value()
             .and_then(|recoverer| recoverer.next_at),
     ) {
         (Some(_), _) => "none, the recoverer is off".into(),
-        (None, Some(at)) if at < world.db_now(now) => {
-            format!("was due at {}", dated(at, world.db_now(now)))
+        (None, Some(at)) if at < world.database_time_for_ages(now) => {
+            format!(
+                "was due at {}",
+                format_time_dated_unless_today(at, world.database_time_for_ages(now))
+            )
         }
-        (None, next) => next.map_or_else(|| "not known".into(), clock),
+        (None, next) => next.map_or_else(|| "not known".into(), format_time_of_day),
     }
 }
 
 /// The minimum width at which the ids are shown beside the progress line.
-const WIDE: usize = 110;
+const MIN_WIDTH_FOR_SIDE_IDS: usize = 110;
 
 /// Draws the steps of a payment, and marks the completed ones and the current one.
-fn progress(record: &Record) -> Option<[Line; 2]> {
+fn payment_progress_lines(record: &Record) -> Option<[Line; 2]> {
     use RecoveryPoint as P;
     let here = match record.recovery_point.as_ref()? {
         P::Created => 0,
@@ -181,33 +202,34 @@ fn progress(record: &Record) -> Option<[Line; 2]> {
     Some([marks, names])
 }
 
-fn window(world: &World, id: &RecordId, now: Now) -> String {
-    let Some(record) = world.record(id) else {
+fn provider_key_retention_text(world: &ConsoleData, id: &RecordId, now: Now) -> String {
+    let Some(record) = world.newest_record_version(id) else {
         return "NOT KNOWN".into();
     };
-    match key_left(world, record, now).as_str() {
+    match provider_key_time_left_text(world, record, now).as_str() {
         "?" => "NOT KNOWN: the provider's key retention or the key's first use is unknown".into(),
         "expired" => "no longer (it has expired)".into(),
         left => format!("{left} more"),
     }
 }
 
-pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.record(id) else {
+pub fn record_field_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(record) = world.newest_record_version(id) else {
         return Vec::new();
     };
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     let facts = world.records.get(id);
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
-        Line::new(Role::Dim, format!("   {name:<12} ")).then(safe_value(&value).into_owned())
+        Line::new(Role::Dim, format!("   {name:<12} "))
+            .append_plain(safe_truncated_text(&value).into_owned())
     };
     let mut lines = vec![
         fact(
             "payment",
             or(record.payment.as_ref().map(ToString::to_string)),
         ),
-        fact("order", or(world.order_number_of(record))),
+        fact("order", or(world.order_number_of_record(record))),
         fact("amount", or(record.money.as_ref().map(ToString::to_string))),
         fact(
             "provider",
@@ -221,15 +243,15 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                 .map_or_else(|| "none stored".into(), ToString::to_string),
         ),
     ];
-    if world.has_records() {
+    if world.has_idempotency_table() {
         let point = record.recovery_point.as_ref().map(ToString::to_string);
         lines.extend([
             fact("scope", record.id.scope.to_string()),
             fact("key", record.id.key.to_string()),
             fact("stuck at", or(point)),
-            fact("lease", lease(record, at)),
+            fact("lease", describe_lease(record, at)),
             fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
-            fact("key kept for", window(world, id, now)),
+            fact("key kept for", provider_key_retention_text(world, id, now)),
         ]);
     }
     let Some(facts) = facts else { return lines };
@@ -265,7 +287,7 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .as_ref()
             .map_or_else(|| "amount not known".into(), ToString::to_string);
         let mut text = format!("{} {} {money}", sibling.payment, sibling.status);
-        if world.has_records() {
+        if world.has_idempotency_table() {
             text = format!("{text} under {}/{}", sibling.scope, sibling.key);
         }
         lines.push(fact("same order", text));
@@ -274,14 +296,14 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
 }
 
 /// Returns the record's raw data as JSON lines.
-pub fn raw_lines(world: &World, id: &RecordId) -> Vec<Line> {
-    let text = match (world.records.get(id), world.record(id)) {
+pub fn raw_json_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
+    let text = match (world.records.get(id), world.newest_record_version(id)) {
         (Some(facts), _) => serde_json::to_string_pretty(facts),
         (None, Some(record)) => serde_json::to_string_pretty(record),
         (None, None) => Ok("nothing was read".to_owned()),
     };
     let text = text.unwrap_or_else(|error| error.to_string());
     text.lines()
-        .map(|line| Line::plain(format!("   {}", safe_value(line))))
+        .map(|line| Line::plain(format!("   {}", safe_truncated_text(line))))
         .collect()
 }

@@ -2,14 +2,18 @@
 
 use crate::ui::widgets::lanes;
 use crate::ui::{Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use monitor::cause;
 use payments::ids::RecordId;
-use payments::time::clock;
-use triage::sequence::Sequence;
+use payments::time::format_time_of_day;
+use triage::sequence::SequenceDiagram;
 
-/// The drawing with its heading; `None` where there is nothing to draw, or no room.
-pub fn lines(world: &World, id: &RecordId, width: usize) -> Option<Vec<Line>> {
+/// Returns the sequence diagram with its heading, or `None` if there is nothing to draw or no room.
+pub fn sequence_diagram_lines(
+    world: &ConsoleData,
+    id: &RecordId,
+    width: usize,
+) -> Option<Vec<Line>> {
     let facts = world.records.get(id)?;
     let entries = facts.timeline.value()?;
     let provider = facts
@@ -22,18 +26,20 @@ pub fn lines(world: &World, id: &RecordId, width: usize) -> Option<Vec<Line>> {
         .snapshot()
         .map(cause::worker_exits)
         .unwrap_or_default();
-    let sequence = Sequence::from_timeline(entries, provider, &deaths);
-    let mut lines = lanes::drawing(&sequence, width, world.setup.look.charset())?;
-    if let Some(off) = cause::recoverer_switched_off(world.snapshot()?) {
+    let sequence = SequenceDiagram::from_timeline(entries, provider, &deaths);
+    let mut lines = lanes::sequence_diagram_lines(&sequence, width, world.setup.look.charset())?;
+    if let Some(off) = cause::recovery_worker_off_event(world.snapshot()?) {
         let who = off
             .who
             .as_ref()
             .map_or_else(String::new, |who| format!("{who}, "));
-        lines.push(Line::new(Role::Dim, "   no recovery   ").then(format!(
-            "{} ({who}{})",
-            off.what,
-            clock(off.at)
-        )));
+        lines.push(
+            Line::new(Role::Dim, "   no recovery   ").append_plain(format!(
+                "{} ({who}{})",
+                off.what,
+                format_time_of_day(off.at)
+            )),
+        );
     }
     Some(lines)
 }

@@ -1,28 +1,28 @@
 //! A record's timeline table and its provider look-ups.
 
 use crate::place::TimeFormat;
-use crate::ui::widgets::rows::not_known;
+use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, Role};
-use crate::world::World;
+use crate::world::ConsoleData;
 use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, Observed};
 use payments::ids::RecordId;
 use payments::record::{Record, RecordDetail, RecoveryPoint};
-use payments::text::safe_value;
-use payments::text::wide::{Align, Keep, fit};
-use payments::time::{Instant, Now, age, clock, format_duration};
+use payments::text::safe_truncated_text;
+use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
+use payments::time::{Instant, Now, age, format_duration, format_time_of_day};
 
-/// Returns the events, oldest first, followed by the steps that were not reached.
-pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
+/// Returns the record's timeline: its events, oldest first, followed by the recovery points that were not reached.
+pub fn timeline_lines(world: &ConsoleData, id: &RecordId) -> Vec<Line> {
     let Some(facts) = world.records.get(id) else {
-        return vec![match world.trouble_of(id) {
-            Some(why) => not_known("the timeline", why),
+        return vec![match world.record_read_error(id) {
+            Some(why) => data_unavailable_line("the timeline", why),
             None => Line::new(Role::Dim, "   reading…"),
         }];
     };
     let Some(entries) = facts.timeline.value() else {
-        return vec![not_known(
+        return vec![data_unavailable_line(
             "the timeline",
-            facts.timeline.why_not().unwrap_or_default(),
+            facts.timeline.missing_value_reason().unwrap_or_default(),
         )];
     };
     let charset = world.setup.look.charset();
@@ -34,34 +34,40 @@ pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
         } else {
             (happened, Role::Normal)
         };
-        let when = stamp(world, entry.at, start);
-        let lane = fit(&entry.lane, 10, Align::Left, Keep::Start, charset);
+        let when = format_event_time(world, entry.at, start);
+        let lane = fit_to_width(
+            &entry.lane,
+            10,
+            Align::Left,
+            EndKeptOnTruncation::Start,
+            charset,
+        );
         let mut line = Line::new(role, format!(" {mark} "))
-            .and(Role::Dim, when)
-            .and(Role::Heading, format!(" {lane} "));
-        line.push(role, safe_value(&entry.what).into_owned());
+            .append_styled(Role::Dim, when)
+            .append_styled(Role::Heading, format!(" {lane} "));
+        line.push(role, safe_truncated_text(&entry.what).into_owned());
         if let Some(money) = &entry.money {
             line.push(
                 Role::Normal,
-                format!("  {}", safe_value(&money.to_string())),
+                format!("  {}", safe_truncated_text(&money.to_string())),
             );
         }
         if let Some(detail) = &entry.detail {
-            line.push(Role::Normal, format!("  {}", safe_value(detail)));
+            line.push(Role::Normal, format!("  {}", safe_truncated_text(detail)));
         }
         // The record's own ids are not repeated on every line.
         if let Some(reference) = entry
             .reference
             .as_ref()
-            .filter(|r| !is_about(&facts.detail.record, r))
+            .filter(|r| !is_id_of_record(&facts.detail.record, r))
         {
-            line.push(Role::Dim, format!("  {}", safe_value(reference)));
+            line.push(Role::Dim, format!("  {}", safe_truncated_text(reference)));
         }
         line
     });
     let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
     lines.extend(rows);
-    for step in missing(facts.detail.record.recovery_point.as_ref()) {
+    for step in unreached_recovery_points(facts.detail.record.recovery_point.as_ref()) {
         let text = format!(
             " {not_reached} {:<20} {:<10} {step}: not reached",
             "--:--:--", "?"
@@ -71,7 +77,7 @@ pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
     lines
 }
 
-fn missing(point: Option<&RecoveryPoint>) -> &'static [&'static str] {
+fn unreached_recovery_points(point: Option<&RecoveryPoint>) -> &'static [&'static str] {
     match point {
         Some(RecoveryPoint::Created) => &["provider_called", "charged", "done"],
         Some(RecoveryPoint::ProviderCalled) => &["charged", "done"],
@@ -81,13 +87,13 @@ fn missing(point: Option<&RecoveryPoint>) -> &'static [&'static str] {
 }
 
 /// Whether an id is the record's own key, payment or order.
-fn is_about(record: &Record, id: &str) -> bool {
+fn is_id_of_record(record: &Record, id: &str) -> bool {
     id == record.id.key.as_str()
         || record.payment.as_ref().is_some_and(|p| p.as_str() == id)
         || record.order.as_ref().is_some_and(|o| o.as_str() == id)
 }
 
-fn stamp(world: &World, at: Instant, start: Option<Instant>) -> String {
+fn format_event_time(world: &ConsoleData, at: Instant, start: Option<Instant>) -> String {
     let after = start.map_or_else(String::new, |start| {
         let tenths = at.signed_duration_since(start).num_milliseconds() / 100;
         // Show tenths of a second in the first minute, where the order of events matters most.
@@ -103,9 +109,9 @@ fn stamp(world: &World, at: Instant, start: Option<Instant>) -> String {
     }
 }
 
-/// One charge that a look-up found, and whose it is.
-fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
-    let owner = match hit.owner(detail) {
+/// Describes one charge that a provider look-up found, and says which payment it belongs to.
+fn found_charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
+    let owner = match hit.owning_payment_or_order(detail) {
         ChargeOwner::ThisPayment => "ours: has our key, payment id or provider id".to_owned(),
         ChargeOwner::ThisOrder => {
             "same order, other key: cannot mark this payment as paid".to_owned()
@@ -128,27 +134,27 @@ fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
         .map_or(no_refund, |_| "REFUNDED");
     let (name, class, raw, money) = (&hit.provider_ref, hit.class, &hit.raw, hit.money());
     Line::plain(
-        safe_value(&format!(
+        safe_truncated_text(&format!(
             "     {name}  {class} ({raw})  {money}  {back}  {owner}"
         ))
         .into_owned(),
     )
 }
 
-/// Returns the look-ups, newest first, with the charges that each one found.
-pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
+/// Returns the record's provider look-ups, newest first, with the charges that each one found.
+pub fn provider_lookup_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(facts) = world.records.get(id) else {
         return Vec::new();
     };
-    let at = world.db_now(now);
+    let at = world.database_time_for_ages(now);
     let mut all: Vec<&Evidence> = facts.evidence.iter().collect();
     all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
     if all.is_empty() {
-        let text = match world.state_of(&facts.detail.record) {
+        let text = match world.payment_state_at_provider(&facts.detail.record) {
             Some(_) => "  was asked in the background. Press l to see its response.",
             None => "  has not been asked yet. Press l to look up this record.",
         };
-        return vec![Line::new(Role::Heading, " THE PROVIDER").and(Role::Dim, text)];
+        return vec![Line::new(Role::Heading, " THE PROVIDER").append_styled(Role::Dim, text)];
     }
     let mut lines = vec![Line::new(Role::Heading, " PROVIDER LOOK-UPS")];
     for evidence in all {
@@ -157,9 +163,12 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .id
             .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
         lines.push(
-            Line::plain(format!("   {} ", clock(evidence.started_at)))
-                .and(role_of(evidence), evidence.outcome.as_str())
-                .and(
+            Line::plain(format!("   {} ", format_time_of_day(evidence.started_at)))
+                .append_styled(
+                    style_for_lookup_outcome(evidence),
+                    evidence.outcome.as_str(),
+                )
+                .append_styled(
                     Role::Dim,
                     format!(
                         "  {} asked by {}, {name}, {} old",
@@ -176,29 +185,34 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .collect();
         if !requests.is_empty() {
             lines.push(
-                Line::new(Role::Dim, "     the provider's request id ").then(requests.join(", ")),
+                Line::new(Role::Dim, "     the provider's request id ")
+                    .append_plain(requests.join(", ")),
             );
         }
         if let Some(disputed) = &evidence.disputed {
             lines.push(Line::new(
                 Role::Unknown,
-                format!("     DISPUTED by {}", safe_value(disputed)),
+                format!("     DISPUTED by {}", safe_truncated_text(disputed)),
             ));
         }
         match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {
-                lines.extend(observed.iter().map(|hit| charge_line(hit, &facts.detail)));
+                lines.extend(
+                    observed
+                        .iter()
+                        .map(|hit| found_charge_line(hit, &facts.detail)),
+                );
             }
             LookupOutcome::NotFound { why, .. } => {
                 lines.push(Line::plain(format!(
                     "     {}. This alone does not prove that there was no charge.",
-                    safe_value(why)
+                    safe_truncated_text(why)
                 )));
             }
             LookupOutcome::Unreachable { why, .. } => {
                 lines.push(Line::plain(format!(
                     "     {}. No conclusion can be drawn.",
-                    safe_value(why)
+                    safe_truncated_text(why)
                 )));
             }
         }
@@ -206,7 +220,7 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     lines
 }
 
-fn role_of(evidence: &Evidence) -> Role {
+fn style_for_lookup_outcome(evidence: &Evidence) -> Role {
     match &evidence.outcome {
         LookupOutcome::Found { .. } => Role::Info,
         LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Role::Unknown,

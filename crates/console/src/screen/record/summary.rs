@@ -3,28 +3,43 @@
 use crate::decision;
 use crate::retry_text;
 use crate::ui::{Line, Role};
-use crate::world::World;
-use guard::action::step_label;
-use guard::approval::{ApprovalState, ResumeState, newest_of};
+use crate::world::ConsoleData;
+use guard::action::recovery_step_label;
+use guard::approval::{ApprovalState, ResumeState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
 use payments::evidence::{ChargeOwner, Class, LookupOutcome, Observed};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::Step;
-use payments::rule::Breach;
-use payments::terms::{HoldKind, PaymentRow};
-use payments::text::wide::{Keep, cut};
-use payments::time::{Instant, Now, age, clock, dated, format_duration, until};
+use payments::rule::RuleViolation;
+use payments::terms::{OperatorHoldKind, PaymentRowInsertTiming};
+use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
+use payments::time::{
+    Instant, Now, age, format_duration, format_time_dated_unless_today, format_time_of_day,
+    time_until,
+};
 
-const REPLAYED: &str = "Retries receive the stored response.";
-const NOT_BY_HAND: &str = "Do not charge again by hand.";
+const RESPONSE_REPLAYED_TEXT: &str = "Retries receive the stored response.";
+const NO_MANUAL_CHARGE_WARNING: &str = "Do not charge again by hand.";
 
-/// The state in one sentence, and what follows from it.
-pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<String>) {
+/// Describes the record's state in one sentence, and returns it with the sentences that say what follows from that
+/// state.
+pub fn describe_record_state(
+    world: &ConsoleData,
+    record: &Record,
+    now: Now,
+) -> (String, Vec<String>) {
     // Truncate long names, which would push the next step off the page. The facts show them in
     // full.
-    let named = |name: String| cut(&name, 40, Keep::Start, world.setup.look.charset());
+    let named = |name: String| {
+        truncate_to_width(
+            &name,
+            40,
+            EndKeptOnTruncation::Start,
+            world.setup.look.charset(),
+        )
+    };
     let provider = record
         .provider
         .as_ref()
@@ -33,13 +48,21 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         .money
         .as_ref()
         .map_or_else(|| "an unknown amount".to_owned(), ToString::to_string);
-    let at = world.db_now(now);
-    let here = payment_state_label(record);
+    let at = world.database_time_for_ages(now);
+    let here = payment_status_label(record);
     if record.status == RecordStatus::Done {
-        let (message, more) = match (warning(world, record), world.step(&record.id, now)) {
-            (_, Some(Step::Refuse(_))) => (REPLAYED.to_owned(), NOT_BY_HAND),
+        let (message, more) = match (
+            finished_record_warning(world, record),
+            world.next_recovery_step(&record.id, now),
+        ) {
+            (_, Some(Step::Refuse(_))) => {
+                (RESPONSE_REPLAYED_TEXT.to_owned(), NO_MANUAL_CHARGE_WARNING)
+            }
             (Some(RecordWarning { message, more }), _) => (message, more),
-            (None, _) => (REPLAYED.to_owned(), "There is nothing to do here."),
+            (None, _) => (
+                RESPONSE_REPLAYED_TEXT.to_owned(),
+                "There is nothing to do here.",
+            ),
         };
         let payment = if record.payment.is_none() && record.payment_status.is_none() {
             "No payment row is linked to it".to_owned()
@@ -49,29 +72,33 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         return (format!("DONE. {payment}. {message}"), vec![more.into()]);
     }
     let is_held = record.lease.is_live(at);
-    if let Some(decision) = decision::waiting(world, &record.id).filter(|_| !is_held) {
+    if let Some(decision) =
+        decision::pending_resume_decision(world, &record.id).filter(|_| !is_held)
+    {
         return (
             format!(
                 "{here} in your database, and waiting for your service to {}.",
-                decision.task()
+                decision.service_task_text()
             ),
-            vec![format!("The decision charges nothing. {NOT_BY_HAND}")],
+            vec![format!(
+                "The decision charges nothing. {NO_MANUAL_CHARGE_WARNING}"
+            )],
         );
     }
-    if let Some(sentences) = advisory_hold(world, record).filter(|_| is_held) {
+    if let Some(sentences) = describe_operator_hold(world, record).filter(|_| is_held) {
         return sentences;
     }
     if record.lease.is_live(at)
-        && record.lease.holder.as_ref() == Some(&world.setup.context.holder())
+        && record.lease.holder.as_ref() == Some(&world.setup.context.operator_as_lease_holder())
     {
         let until = record
             .lease
             .until
-            .map_or_else(|| "an unknown time".to_owned(), clock);
+            .map_or_else(|| "an unknown time".to_owned(), format_time_of_day);
         return (
             format!("You hold this record until {until}, which blocks sweepers and retries."),
             vec![format!(
-                "{NOT_BY_HAND} The hold expires by itself. To release it, press a, then u."
+                "{NO_MANUAL_CHARGE_WARNING} The hold expires by itself. To release it, press a, then u."
             )],
         );
     }
@@ -84,58 +111,60 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         let until = record
             .lease
             .until
-            .map_or_else(|| "an unknown time".to_owned(), clock);
+            .map_or_else(|| "an unknown time".to_owned(), format_time_of_day);
         return (
             format!("{holder} holds the lease until {until} and may be working on it."),
-            vec![NOT_BY_HAND.into()],
+            vec![NO_MANUAL_CHARGE_WARNING.into()],
         );
     }
-    if let Some(state) = state_without_look_up(world, record) {
-        return sentence_of_state(state, &here, &money, &provider);
+    if let Some(state) = state_from_background_check(world, record) {
+        return describe_payment_state(state, &here, &money, &provider);
     }
-    let hits = found(world, &record.id);
+    let hits = newest_lookup_charges(world, &record.id);
     let moved: Vec<&Observed> = hits
         .iter()
-        .filter(|hit| hit.class.moved_money())
+        .filter(|hit| hit.class.has_ever_moved_money())
         .copied()
         .collect();
     match (moved.as_slice(), hits.as_slice()) {
-        ([one], _) | ([], [one, ..]) if settles(world, one, &record.id) => match one.class {
-            Class::Succeeded => {
-                let money = one.money();
-                return (
-                    format!(
-                        "{here} in our database, CAPTURED at {provider}. {money} was charged \
+        ([one], _) | ([], [one, ..]) if charge_decides_outcome(world, one, &record.id) => {
+            match one.class {
+                Class::Succeeded => {
+                    let money = one.money();
+                    return (
+                        format!(
+                            "{here} in our database, CAPTURED at {provider}. {money} was charged \
                          once, but that is not recorded yet."
-                    ),
-                    vec![format!(
-                        "{NOT_BY_HAND} Do not refund before it is resumed, or the \
+                        ),
+                        vec![format!(
+                            "{NO_MANUAL_CHARGE_WARNING} Do not refund before it is resumed, or the \
                          refund would have no payment to refer to."
-                    )],
-                );
-            }
-            Class::Failed => {
-                let money = record.money.clone().unwrap_or_else(|| one.money());
-                return (
-                    format!(
-                        "{here} in our database, DECLINED at {provider}. {money} was not charged."
-                    ),
-                    vec![
-                        "Resume marks the payment as failed, and the client gets the decline \
+                        )],
+                    );
+                }
+                Class::Failed => {
+                    let money = record.money.clone().unwrap_or_else(|| one.money());
+                    return (
+                        format!(
+                            "{here} in our database, DECLINED at {provider}. {money} was not charged."
+                        ),
+                        vec![
+                            "Resume marks the payment as failed, and the client gets the decline \
                          as its final response."
-                            .into(),
-                    ],
-                );
+                                .into(),
+                        ],
+                    );
+                }
+                Class::Authorised
+                | Class::Pending
+                | Class::Open
+                | Class::Reversed
+                | Class::Refunding
+                | Class::Disputed
+                | Class::ChargedBack
+                | Class::Unrecognised => {}
             }
-            Class::Authorised
-            | Class::Pending
-            | Class::Open
-            | Class::Reversed
-            | Class::Refunding
-            | Class::Disputed
-            | Class::ChargedBack
-            | Class::Unrecognised => {}
-        },
+        }
         ([one], _) => {
             return (
                 format!(
@@ -147,7 +176,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                 ),
                 vec![format!(
                     "That charge does not match this payment in its current state. \
-                     {NOT_BY_HAND}"
+                     {NO_MANUAL_CHARGE_WARNING}"
                 )],
             );
         }
@@ -160,16 +189,16 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                     several.len()
                 ),
                 vec![format!(
-                    "The customer may have been charged more than once. {NOT_BY_HAND}"
+                    "The customer may have been charged more than once. {NO_MANUAL_CHARGE_WARNING}"
                 )],
             );
         }
     }
     if let Some(state) = world
-        .state_of(record)
+        .payment_state_at_provider(record)
         .filter(|one| *one != PaymentState::NotKnown)
     {
-        return sentence_of_state(state, &here, &money, &provider);
+        return describe_payment_state(state, &here, &money, &provider);
     }
     match (&record.recovery_point, &record.payment_status) {
         (Some(RecoveryPoint::Charged), _) => (
@@ -177,13 +206,15 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                 "{provider} has a charge of {money}. We stored its provider id, but did not \
                  finish the payment."
             ),
-            vec![format!("No new charge is needed. {NOT_BY_HAND}")],
+            vec![format!(
+                "No new charge is needed. {NO_MANUAL_CHARGE_WARNING}"
+            )],
         ),
         (Some(RecoveryPoint::Created), status) if *status != Some(PaymentStatus::Unknown) => (
             format!("Processing stopped before a request to {provider} for {money} was recorded."),
             vec![format!(
                 "The request may still have been sent, because a worker can crash before it \
-                 stores its last step. {NOT_BY_HAND}"
+                 stores its last step. {NO_MANUAL_CHARGE_WARNING}"
             )],
         ),
         // Without a recovery point or an UNKNOWN payment, nothing shows that the provider was called.
@@ -192,7 +223,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                 "The service may have asked {provider} to charge {money}. No outcome is stored."
             ),
             vec![format!(
-                "The customer may or may not have been charged. {NOT_BY_HAND}"
+                "The customer may or may not have been charged. {NO_MANUAL_CHARGE_WARNING}"
             )],
         ),
         (
@@ -207,14 +238,15 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         ) => (
             format!("We asked {provider} to charge {money}. The outcome is unknown."),
             vec![format!(
-                "The customer may or may not have been charged. {NOT_BY_HAND}"
+                "The customer may or may not have been charged. {NO_MANUAL_CHARGE_WARNING}"
             )],
         ),
     }
 }
 
-/// Says what a state means, where no single charge explains it. `here` is the status of our row.
-fn sentence_of_state(
+/// Explains a payment's state at the provider, for cases that no single charge explains. `here` is the status of our
+/// payment row.
+fn describe_payment_state(
     state: PaymentState,
     here: &str,
     money: &str,
@@ -236,35 +268,43 @@ fn sentence_of_state(
     };
     (
         format!("{here} in our database. {meaning}"),
-        vec![NOT_BY_HAND.into()],
+        vec![NO_MANUAL_CHARGE_WARNING.into()],
     )
 }
 
-/// Returns the state of a payment that only the background has found out.
-pub fn state_without_look_up(world: &World, record: &Record) -> Option<PaymentState> {
+/// Returns the payment's state if it is known only from the background check at the provider, and the record has no
+/// provider look-up yet.
+pub fn state_from_background_check(world: &ConsoleData, record: &Record) -> Option<PaymentState> {
     let facts = world.records.get(&record.id);
     let has_look_up = facts.is_some_and(|facts| !facts.evidence.is_empty());
-    world.state_of(record).filter(|_| !has_look_up)
+    world
+        .payment_state_at_provider(record)
+        .filter(|_| !has_look_up)
 }
 
-/// The sentences for an operator's hold, unless it is known to be written into the service's lease.
-fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)> {
-    let holder = record.lease.holder.as_ref().filter(|one| one.is_person())?;
-    let until = clock(record.lease.until?);
-    let held = if *holder == world.setup.context.holder() {
+/// Describes an operator's hold on the record, unless the hold is known to be written into the service's lease.
+fn describe_operator_hold(world: &ConsoleData, record: &Record) -> Option<(String, Vec<String>)> {
+    let holder = record
+        .lease
+        .holder
+        .as_ref()
+        .filter(|one| one.is_operator())?;
+    let until = format_time_of_day(record.lease.until?);
+    let held = if *holder == world.setup.context.operator_as_lease_holder() {
         format!("You hold this record until {until}")
     } else {
         format!("{holder} holds this record until {until}")
     };
-    let release =
-        format!("{NOT_BY_HAND} The hold expires by itself. To release it, press a, then u.");
+    let release = format!(
+        "{NO_MANUAL_CHARGE_WARNING} The hold expires by itself. To release it, press a, then u."
+    );
     let kind = world
         .records
         .get(&record.id)
         .map(|facts| facts.detail.terms.hold);
     match kind {
-        Some(HoldKind::Lease) => None,
-        Some(HoldKind::Advisory { .. }) => Some((
+        Some(OperatorHoldKind::Lease) => None,
+        Some(OperatorHoldKind::Advisory { .. }) => Some((
             format!(
                 "{held}. The hold is advisory: your service's workers can still claim the record."
             ),
@@ -279,14 +319,17 @@ fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)
     }
 }
 
-/// A problem with a finished record, and the advice for it.
+/// A problem with a completed idempotency record, and the advice for it.
 struct RecordWarning<'m> {
     message: String,
     more: &'m str,
 }
 
-/// Checks whether a finished record has an open payment or violates a rule.
-fn warning<'m>(world: &'m World, record: &Record) -> Option<RecordWarning<'m>> {
+/// Returns a warning if a completed idempotency record has an open payment or violates a rule.
+fn finished_record_warning<'m>(
+    world: &'m ConsoleData,
+    record: &Record,
+) -> Option<RecordWarning<'m>> {
     let open = |status: &PaymentStatus| {
         matches!(
             status,
@@ -300,30 +343,30 @@ fn warning<'m>(world: &'m World, record: &Record) -> Option<RecordWarning<'m>> {
              customer's case.",
         });
     }
-    let named = |breach: &&Breach| {
+    let named = |breach: &&RuleViolation| {
         breach.scope.as_ref() == Some(&record.id.scope)
             && breach.key.as_ref() == Some(&record.id.key)
     };
     let rules = &world.snapshot()?.rules;
     let broken = rules
         .iter()
-        .find(|report| report.breaches().iter().any(|breach| named(&breach)))?;
+        .find(|report| report.violations().iter().any(|breach| named(&breach)))?;
     Some(RecordWarning {
         message: format!("It violates rule {} (see tab 5).", broken.rule.id),
         more: &broken.rule.next,
     })
 }
 
-/// The payment's state as a word.
-fn payment_state_label(record: &Record) -> String {
+/// Returns the status of the record's payment as a word, or `NOT KNOWN`.
+fn payment_status_label(record: &Record) -> String {
     record
         .payment_status
         .as_ref()
         .map_or_else(|| "NOT KNOWN".to_owned(), ToString::to_string)
 }
 
-/// The charges the newest look-up found.
-fn found<'m>(world: &'m World, id: &RecordId) -> Vec<&'m Observed> {
+/// Returns the charges that the record's newest provider look-up found.
+fn newest_lookup_charges<'m>(world: &'m ConsoleData, id: &RecordId) -> Vec<&'m Observed> {
     let evidence = world
         .records
         .get(id)
@@ -344,15 +387,15 @@ fn found<'m>(world: &'m World, id: &RecordId) -> Vec<&'m Observed> {
 /// Whether a charge belongs to this payment and covers it in full, so that it decides the payment's
 /// outcome. This is false for another record's charge, another amount, a refunded charge, or a
 /// charge in the other mode (test or live).
-fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
+fn charge_decides_outcome(world: &ConsoleData, charge: &Observed, id: &RecordId) -> bool {
     let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else {
         return false;
     };
-    let own = charge.owner(detail) == ChargeOwner::ThisPayment;
+    let own = charge.owning_payment_or_order(detail) == ChargeOwner::ThisPayment;
     let mode = world.setup.context.policy.mode;
     // Where the rows store no amount, the operation's own charge supplies it.
     let whole = detail.record.money.as_ref().map_or(
-        detail.terms.payment_row == PaymentRow::LastOrNever,
+        detail.terms.payment_row == PaymentRowInsertTiming::LastOrNever,
         |money| *money == charge.money(),
     ) && charge
         .money
@@ -363,27 +406,31 @@ fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
 }
 
 /// Returns the heading of a record: its state, the explanation and the advice.
-pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
-    let (sentence, more) = sentence_of(world, record, now);
-    let (sign, role) = match (&record.status, warning(world, record)) {
+pub fn record_heading_lines(world: &ConsoleData, record: &Record, now: Now) -> Vec<Line> {
+    let (sentence, more) = describe_record_state(world, record, now);
+    let (sign, role) = match (&record.status, finished_record_warning(world, record)) {
         (RecordStatus::Done, None) => ("ok", Role::Good),
         (RecordStatus::Done, Some(_)) => (" !", Role::Caution),
-        (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => sign_of(world, record),
+        (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => {
+            record_severity_marker(world, record)
+        }
     };
     let word = if record.status == RecordStatus::Done {
         "DONE".to_owned()
-    } else if let Some(state) = world.state_of(record) {
+    } else if let Some(state) = world.payment_state_at_provider(record) {
         state.label().to_uppercase()
     } else {
-        payment_state_label(record)
+        payment_status_label(record)
     };
     // Some sentences already begin with the state.
     let rest = sentence.strip_prefix(&word).map_or_else(
         || format!(" {sentence}"),
         |rest| rest.trim_start_matches('.').to_owned(),
     );
-    let mut lines =
-        vec![Line::new(role.badge(), format!(" {sign} {word} ")).and(Role::Heading, rest)];
+    let mut lines = vec![
+        Line::new(role.badge_variant(), format!(" {sign} {word} "))
+            .append_styled(Role::Heading, rest),
+    ];
     lines.extend(
         more.into_iter()
             .map(|text| Line::plain(format!("   {text}"))),
@@ -394,12 +441,16 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     lines
 }
 
-/// Returns the next step while a retry request or decision is open.
-fn step_while_retry_is_open(world: &World, id: &RecordId, now: Now) -> Option<&'static str> {
-    let seen = world.retry_requests.get(id)?;
+/// Returns the advice for the operator while a retry request or a stored resume decision is open.
+fn advice_while_retry_is_open(
+    world: &ConsoleData,
+    id: &RecordId,
+    now: Now,
+) -> Option<&'static str> {
+    let seen = world.retry_requests.newest_for_record(id)?;
     let leased = world
-        .record(id)
-        .is_some_and(|record| record.lease.is_live(world.db_now(now)));
+        .newest_record_version(id)
+        .is_some_and(|record| record.lease.is_live(world.database_time_for_ages(now)));
     match seen.request.state {
         ResumeState::Waiting if !seen.request.is_retry() => {
             Some("wait for your service, or withdraw the decision (press a, then w).")
@@ -421,25 +472,25 @@ fn step_while_retry_is_open(world: &World, id: &RecordId, now: Now) -> Option<&'
     }
 }
 
-/// Returns the next step, or the reason why there is none.
-pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(step) = world.step(id, now) else {
+/// Returns the lines that give the record's next recovery step, or the reason why there is none.
+pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(step) = world.next_recovery_step(id, now) else {
         let next = Line::new(Role::Heading, "   NEXT  ");
-        return vec![match world.trouble_of(id) {
-            Some(_) => next.and(
+        return vec![match world.record_read_error(id) {
+            Some(_) => next.append_styled(
                 Role::Unknown,
                 "NOT KNOWN: the record's details could not be read.",
             ),
-            None => next.and(Role::Dim, "loading the record…"),
+            None => next.append_styled(Role::Dim, "loading the record…"),
         }];
     };
-    let lead = |text: String| Line::new(Role::Heading, "   NEXT  ").then(text);
-    let mut lines = match step_while_retry_is_open(world, id, now) {
+    let lead = |text: String| Line::new(Role::Heading, "   NEXT  ").append_plain(text);
+    let mut lines = match advice_while_retry_is_open(world, id, now) {
         Some(line) => vec![lead(line.to_owned())],
         None if step == Step::NothingToDo
             && world
-                .record(id)
-                .is_some_and(|record| warning(world, record).is_some()) =>
+                .newest_record_version(id)
+                .is_some_and(|record| finished_record_warning(world, record).is_some()) =>
         {
             vec![lead(
                 "nothing to resume. Press l to ask the provider, or v for the customer's \
@@ -447,21 +498,29 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                     .to_owned(),
             )]
         }
-        None if let Some(next) = next_after_look_up(world, id, &step) => vec![lead(next)],
-        None => step_lines(step, world.db_now(now), lead),
+        None if let Some(next) = unconfirmed_recovery_step_text(world, id, &step) => {
+            vec![lead(next)]
+        }
+        None => recovery_step_instruction_lines(step, world.database_time_for_ages(now), lead),
     };
-    lines.extend(decision::instruction_lines(world, id, now));
-    lines.extend(second_line(world, id, now));
+    lines.extend(decision::application_instruction_lines(world, id, now));
+    lines.extend(own_approval_request_line(world, id, now));
     lines
 }
 
-/// Returns the step that the background has found, which the operator's own look-up has to confirm.
-fn next_after_look_up(world: &World, id: &RecordId, step: &Step) -> Option<String> {
-    let record = world.record(id)?;
-    state_without_look_up(world, record).filter(|_| matches!(step, Step::LookUpFirst { .. }))?;
-    let surveyed = world.surveyed(record)?;
+/// Describes the recovery step that the background check suggests, which the operator's own provider look-up has to
+/// confirm.
+fn unconfirmed_recovery_step_text(
+    world: &ConsoleData,
+    id: &RecordId,
+    step: &Step,
+) -> Option<String> {
+    let record = world.newest_record_version(id)?;
+    state_from_background_check(world, record)
+        .filter(|_| matches!(step, Step::LookUpFirst { .. }))?;
+    let surveyed = world.payment_state_and_recovery_step(record)?;
     Some(if surveyed.is_finishable {
-        let step = step_label(&surveyed.next);
+        let step = recovery_step_label(&surveyed.next);
         format!("press l to read the charge again. You can then resume it: {step}.")
     } else {
         "press l to read its charges, and to see what can be done.".to_owned()
@@ -469,9 +528,9 @@ fn next_after_look_up(world: &World, id: &RecordId, step: &Step) -> Option<Strin
 }
 
 /// Returns the operator's own approval request for this record, while it is still relevant.
-fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
-    let request = newest_of(world.records.get(id)?, &world.setup.context)?;
-    let at = world.db_now(now);
+fn own_approval_request_line(world: &ConsoleData, id: &RecordId, now: Now) -> Option<Line> {
+    let request = newest_own_approval_request(world.records.get(id)?, &world.setup.context)?;
+    let at = world.database_time_for_ages(now);
     let open = match request.state {
         ApprovalState::Waiting => at <= request.expires_at,
         ApprovalState::Approved => request.act_until.is_some_and(|until| at <= until),
@@ -486,13 +545,17 @@ fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
             "{}: {}. {}",
             request.number,
             request.outcome_text(),
-            request.next_step_text()
+            request.advice_for_requester()
         );
-        Line::new(Role::Info, " i       ").then(message)
+        Line::new(Role::Info, " i       ").append_plain(message)
     })
 }
 
-fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Line> {
+fn recovery_step_instruction_lines(
+    step: Step,
+    at: Instant,
+    lead: impl Fn(String) -> Line,
+) -> Vec<Line> {
     match step {
         Step::LookUpFirst { why } => {
             vec![lead(
@@ -505,7 +568,7 @@ fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Lin
         Step::Wait { why, look_again } => vec![
             lead(format!(
                 "wait, and look up again after {} (press l).",
-                clock(look_again)
+                format_time_of_day(look_again)
             )),
             Line::plain(format!("         {why}")),
         ],
@@ -546,22 +609,24 @@ fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Lin
     }
 }
 
-/// A record in a narrow column beside a list.
-pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.record(id) else {
-        return vec![Line::new(Role::Unknown, " ? NOT KNOWN").then("  not in the latest poll")];
+/// Returns the preview of a record, for the narrow column beside a list.
+pub fn record_preview_lines(world: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+    let Some(record) = world.newest_record_version(id) else {
+        return vec![
+            Line::new(Role::Unknown, " ? NOT KNOWN").append_plain("  not in the latest poll"),
+        ];
     };
-    let at = world.db_now(now);
-    let mut lines = vec![Line::new(Role::Heading, world.name_of(id))];
-    lines.extend(head(world, record, now));
-    lines.extend(retry_text::state_lines(world, id, now));
+    let at = world.database_time_for_ages(now);
+    let mut lines = vec![Line::new(Role::Heading, world.payment_display_label(id))];
+    lines.extend(record_heading_lines(world, record, now));
+    lines.extend(retry_text::retry_state_lines(world, id, now));
     lines.push(Line::empty());
     let mut fact = |name: &str, value: String| {
-        lines.push(Line::new(Role::Dim, format!("{name:<11} ")).then(value));
+        lines.push(Line::new(Role::Dim, format!("{name:<11} ")).append_plain(value));
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
-    fact("order", or(world.order_number_of(record)));
-    if let Some(customer) = world.customer_of(record) {
+    fact("order", or(world.order_number_of_record(record)));
+    if let Some(customer) = world.customer_label_of_record(record) {
         fact("customer", customer.to_owned());
     }
     fact("amount", or(record.money.as_ref().map(ToString::to_string)));
@@ -576,16 +641,16 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .as_ref()
             .map_or_else(|| "none stored".into(), ToString::to_string),
     );
-    if world.has_records() {
+    if world.has_idempotency_table() {
         let point = record.recovery_point.as_ref().map(ToString::to_string);
         fact("stuck at", or(point));
         fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
-        fact("lease", lease(record, at));
-        fact("key left", key_left(world, record, now));
+        fact("lease", describe_lease(record, at));
+        fact("key left", provider_key_time_left_text(world, record, now));
     }
     lines.push(Line::empty());
     if world.records.contains_key(id) {
-        lines.extend(next_lines(world, id, now));
+        lines.extend(next_recovery_step_lines(world, id, now));
     } else {
         lines.push(Line::new(
             Role::Dim,
@@ -595,13 +660,16 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     lines
 }
 
-/// Returns the sign of a record. It is critical if money may have moved.
-pub fn sign_of(world: &World, record: &Record) -> (&'static str, Role) {
-    if decision::waiting(world, &record.id).is_some() {
+/// Returns the severity marker of a record, such as `!!`, and its style. The marker is critical if money may have
+/// moved.
+pub fn record_severity_marker(world: &ConsoleData, record: &Record) -> (&'static str, Role) {
+    if decision::pending_resume_decision(world, &record.id).is_some() {
         return (" i", Role::Info);
     }
     let was_sent = record.recovery_point == Some(RecoveryPoint::ProviderCalled);
-    let is_charged = world.state_of(record).is_some_and(PaymentState::is_charged);
+    let is_charged = world
+        .payment_state_at_provider(record)
+        .is_some_and(PaymentState::is_charged);
     if was_sent || is_charged || record.payment_status == Some(PaymentStatus::Unknown) {
         ("!!", Role::Critical)
     } else {
@@ -609,24 +677,28 @@ pub fn sign_of(world: &World, record: &Record) -> (&'static str, Role) {
     }
 }
 
-/// Returns the time for which the provider still remembers the key.
-pub fn key_left(world: &World, record: &Record, now: Now) -> String {
+/// Returns, as text, how much longer the provider remembers the idempotency key.
+pub fn provider_key_time_left_text(world: &ConsoleData, record: &Record, now: Now) -> String {
     let (retention, at) = (
-        world.setup.context.terms_of(record).key_retention,
-        world.db_now(now),
+        world
+            .setup
+            .context
+            .provider_guarantees_for_record(record)
+            .key_retention,
+        world.database_time_for_ages(now),
     );
     match retention
         .zip(record.first_key_use)
         .map(|(retention, first)| retention.after(first))
     {
         Some(end) if end <= at => "expired".into(),
-        Some(end) => format_duration(until(end, at)),
+        Some(end) => format_duration(time_until(end, at)),
         None => "?".into(),
     }
 }
 
-/// A lease in words.
-pub fn lease(record: &Record, at: payments::time::Instant) -> String {
+/// Describes a record's lease: who holds it, and when it expires or expired.
+pub fn describe_lease(record: &Record, at: payments::time::Instant) -> String {
     let holder = record
         .lease
         .holder
@@ -634,7 +706,10 @@ pub fn lease(record: &Record, at: payments::time::Instant) -> String {
         .map_or_else(|| "nobody".to_owned(), ToString::to_string);
     match record.lease.until {
         None => format!("{holder}, expiry not known"),
-        Some(until) if until > at => format!("{holder}, until {}", dated(until, at)),
+        Some(until) if until > at => format!(
+            "{holder}, until {}",
+            format_time_dated_unless_today(until, at)
+        ),
         Some(until) => format!("{holder}, expired {} ago", format_duration(age(until, at))),
     }
 }

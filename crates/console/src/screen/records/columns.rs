@@ -4,85 +4,100 @@ use super::marking;
 use crate::decision;
 use crate::place::TimeFormat;
 use crate::retry_text;
-use crate::screen::record::{key_left, sign_of};
-use crate::sheet::{Sheet, cell, money_cells};
-use crate::ui::widgets::rows::or;
+use crate::screen::record::{provider_key_time_left_text, record_severity_marker};
+use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Role, Span};
-use crate::world::World;
-use guard::action::{next_step_label, step_label};
+use crate::world::ConsoleData;
+use guard::action::{recovery_step_label, recovery_step_short_name};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
 use payments::record::Record;
-use payments::time::stamp;
-use payments::time::{Now, age, format_duration, since};
+use payments::time::format_timestamp;
+use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
 
 /// A function that returns a column's cell for a record.
-pub type Cell = fn(&World, &Record, Now) -> Span;
+pub type CellBuilder = fn(&ConsoleData, &Record, Now) -> Span;
 
-/// Returns the columns that this mapping can fill.
-pub fn for_list(world: &World, ids: &[RecordId]) -> (Vec<Column>, Vec<Cell>) {
-    let records = || ids.iter().filter_map(|id| world.record(id));
-    let is_decided = ids.iter().any(|id| decision::waiting(world, id).is_some());
+/// Returns the columns of the record list that the table mapping can fill.
+pub fn record_list_columns(
+    world: &ConsoleData,
+    ids: &[RecordId],
+) -> (Vec<Column>, Vec<CellBuilder>) {
+    let records = || ids.iter().filter_map(|id| world.newest_record_version(id));
+    let is_decided = ids
+        .iter()
+        .any(|id| decision::pending_resume_decision(world, id).is_some());
     // A narrow window drops the recovery point before it drops the news that a payment is decided.
     let next = if is_decided {
-        Column::text("NEXT", 24, 2)
+        Column::for_text("NEXT", 24, 2)
     } else {
-        Column::text("NEXT", 15, 3).up_to(21)
+        Column::for_text("NEXT", 15, 3).with_max_width(21)
     };
-    let state: (Column, Cell) = (Column::text("STATE", 24, 4), |world, r, _| {
-        or(world.state_of(r).map(PaymentState::label), "not asked yet")
+    let state: (Column, CellBuilder) = (Column::for_text("STATE", 24, 4), |world, r, _| {
+        span_or_placeholder(
+            world.payment_state_at_provider(r).map(PaymentState::label),
+            "not asked yet",
+        )
     });
     let state = records()
-        .any(|one| world.state_of(one).is_some())
+        .any(|one| world.payment_state_at_provider(one).is_some())
         .then_some(state);
-    let customer: (Column, Cell) = (Column::text("CUSTOMER", 16, 6).up_to(32), |world, r, _| {
-        or(world.customer_of(r), "-")
-    });
+    let customer: (Column, CellBuilder) = (
+        Column::for_text("CUSTOMER", 16, 6).with_max_width(32),
+        |world, r, _| span_or_placeholder(world.customer_label_of_record(r), "-"),
+    );
     let customer = records()
-        .any(|one| world.customer_of(one).is_some())
+        .any(|one| world.customer_label_of_record(one).is_some())
         .then_some(customer);
     let when = match world.zone {
         TimeFormat::Ages => "AGE",
         TimeFormat::Utc => "SINCE",
     };
-    let age_and_amount: [(Column, Cell); 2] = [
-        (Column::text(when, 6, 1).up_to(17), age_of),
-        (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| {
-            or(r.money.as_ref(), "?")
-        }),
+    let age_and_amount: [(Column, CellBuilder); 2] = [
+        (
+            Column::for_text(when, 6, 1).with_max_width(17),
+            record_age_cell,
+        ),
+        (
+            Column::for_numbers("AMOUNT", 12, 1).with_max_width(14),
+            |_, r, _| span_or_placeholder(r.money.as_ref(), "?"),
+        ),
     ];
-    let order: Cell = |world, r, _| or(world.order_number_of(r), "-");
-    let next: (Column, Cell) = (next, |world, r, now| {
-        let Span { role, text } = next_of(world, r, now);
+    let order: CellBuilder =
+        |world, r, _| span_or_placeholder(world.order_number_of_record(r), "-");
+    let next: (Column, CellBuilder) = (next, |world, r, now| {
+        let Span { role, text } = next_recovery_step_cell(world, r, now);
         let can_be_paid = matches!(
-            world.state_of(r),
+            world.payment_state_at_provider(r),
             Some(PaymentState::Declined | PaymentState::Abandoned)
         );
         let text = match text.as_str() {
             "escalate" if world.is_escalated(&r.id) => "escalated",
             // The recovery table refuses an attempt that the customer can still complete.
             "escalate" if can_be_paid => "still payable",
-            step => step_label(step),
+            step => recovery_step_label(step),
         };
         let text = text.to_owned();
         Span { role, text }
     });
-    let mut columns: Vec<(Column, Cell)> = Vec::new();
-    if world.has_records() {
-        columns.extend(record_ids());
+    let mut columns: Vec<(Column, CellBuilder)> = Vec::new();
+    if world.has_idempotency_table() {
+        columns.extend(record_id_columns());
         columns.extend(age_and_amount);
         columns.extend(state);
         columns.push(next);
-        columns.extend(record_details());
-        columns.push((Column::ids("ORDER", 10, 8).up_to(14), order));
+        columns.extend(record_detail_columns());
+        columns.push((Column::for_ids("ORDER", 10, 8).with_max_width(14), order));
     } else {
         columns.push(if records().any(|one| one.order.is_some()) {
-            (Column::ids("ORDER", 8, 0).up_to(24), order)
+            (Column::for_ids("ORDER", 8, 0).with_max_width(24), order)
         } else {
-            (Column::ids("PAYMENT", 8, 0).up_to(24), |_, r, _| {
-                plain(&r.id.key)
-            })
+            (
+                Column::for_ids("PAYMENT", 8, 0).with_max_width(24),
+                |_, r, _| plain_cell(&r.id.key),
+            )
         });
         columns.extend(customer);
         columns.extend(age_and_amount);
@@ -90,65 +105,74 @@ pub fn for_list(world: &World, ids: &[RecordId]) -> (Vec<Column>, Vec<Cell>) {
         columns.push(next);
     }
     if world.setup.context.terms.len() != 1 {
-        columns.push((Column::text("PROVIDER", 9, 7).up_to(12), |_, r, _| {
-            or(r.provider.as_ref(), "?")
-        }));
+        columns.push((
+            Column::for_text("PROVIDER", 9, 7).with_max_width(12),
+            |_, r, _| span_or_placeholder(r.provider.as_ref(), "?"),
+        ));
     }
     if records().any(|one| one.owner.is_some()) {
-        columns.push((Column::text("OWNER", 8, 9).up_to(12), |_, r, _| {
-            or(r.owner.as_ref(), "-")
-        }));
+        columns.push((
+            Column::for_text("OWNER", 8, 9).with_max_width(12),
+            |_, r, _| span_or_placeholder(r.owner.as_ref(), "-"),
+        ));
     }
     columns.into_iter().unzip()
 }
 
-fn record_ids() -> [(Column, Cell); 2] {
+fn record_id_columns() -> [(Column, CellBuilder); 2] {
     [
-        (Column::ids("SCOPE", 8, 1).up_to(16), |_, r, _| {
-            plain(&r.id.scope)
+        (
+            Column::for_ids("SCOPE", 8, 1).with_max_width(16),
+            |_, r, _| plain_cell(&r.id.scope),
+        ),
+        (
+            Column::for_ids("KEY", 12, 0).with_max_width(24),
+            |_, r, _| plain_cell(&r.id.key),
+        ),
+    ]
+}
+
+fn record_detail_columns() -> [(Column, CellBuilder); 3] {
+    [
+        (Column::for_text("STUCK AT", 15, 5), |_, r, _| {
+            span_or_placeholder(r.recovery_point.as_ref(), "?")
         }),
-        (Column::ids("KEY", 12, 0).up_to(24), |_, r, _| {
-            plain(&r.id.key)
+        (Column::for_numbers("TRY", 3, 6), |_, r, _| {
+            span_or_placeholder(r.attempt.map(|attempt| attempt.0), "?")
+        }),
+        (Column::for_text("KEY LEFT", 8, 7), |world, r, now| {
+            plain_cell(&provider_key_time_left_text(world, r, now))
         }),
     ]
 }
 
-fn record_details() -> [(Column, Cell); 3] {
-    [
-        (Column::text("STUCK AT", 15, 5), |_, r, _| {
-            or(r.recovery_point.as_ref(), "?")
-        }),
-        (Column::numbers("TRY", 3, 6), |_, r, _| {
-            or(r.attempt.map(|attempt| attempt.0), "?")
-        }),
-        (Column::text("KEY LEFT", 8, 7), |world, r, now| {
-            plain(&key_left(world, r, now))
-        }),
-    ]
-}
-
-fn age_of(world: &World, record: &Record, now: Now) -> Span {
-    let now = world.db_now(now);
+fn record_age_cell(world: &ConsoleData, record: &Record, now: Now) -> Span {
+    let now = world.database_time_for_ages(now);
     match world.zone {
-        TimeFormat::Ages => plain(&format_duration(age(record.created_at, now))),
-        TimeFormat::Utc => plain(&since(record.created_at, now)),
+        TimeFormat::Ages => plain_cell(&format_duration(age(record.created_at, now))),
+        TimeFormat::Utc => plain_cell(&format_hh_mm_dated_unless_today(record.created_at, now)),
     }
 }
 
-/// The sign and the cells of a record.
-pub fn row(world: &World, id: &RecordId, cells: &[Cell], now: Now) -> Vec<Span> {
-    let mark = marking::sign(world, id);
-    let Some(record) = world.latest_poll.record(id) else {
+/// Returns the table cells of a record's row, starting with its severity marker.
+pub fn record_row_cells(
+    world: &ConsoleData,
+    id: &RecordId,
+    cells: &[CellBuilder],
+    now: Now,
+) -> Vec<Span> {
+    let mark = marking::marked_record_symbol(world, id);
+    let Some(record) = world.latest_poll.find_listed_record(id) else {
         return vec![
             Span {
                 role: Role::Unknown,
                 text: format!(" ?{mark}"),
             },
-            plain(&id.scope),
-            plain(&id.key),
+            plain_cell(&id.scope),
+            plain_cell(&id.key),
         ];
     };
-    let (sign, role) = sign_of(world, record);
+    let (sign, role) = record_severity_marker(world, record);
     let sign = Span {
         role,
         text: format!("{sign}{mark}"),
@@ -158,7 +182,7 @@ pub fn row(world: &World, id: &RecordId, cells: &[Cell], now: Now) -> Vec<Span> 
         .collect()
 }
 
-fn plain(text: &impl ToString) -> Span {
+fn plain_cell(text: &impl ToString) -> Span {
     Span {
         role: Role::Normal,
         text: text.to_string(),
@@ -166,47 +190,57 @@ fn plain(text: &impl ToString) -> Span {
 }
 
 /// Exports the records with all their ids, regardless of the window's width.
-pub fn sheet(name: &'static str, world: &World, ids: &[RecordId], now: Now) -> Sheet {
+pub fn records_export_sheet(
+    name: &'static str,
+    world: &ConsoleData,
+    ids: &[RecordId],
+    now: Now,
+) -> ExportSheet {
     let row = |record: &Record| {
-        let (one, next) = (record.clone(), next_of(world, record, now).text);
+        let (one, next) = (
+            record.clone(),
+            next_recovery_step_cell(world, record, now).text,
+        );
         let mut cells = vec![
             one.id.scope.to_string(),
             one.id.key.to_string(),
-            cell(one.order),
-            cell(one.payment),
+            cell_text_or_empty(one.order),
+            cell_text_or_empty(one.payment),
         ];
-        cells.extend(money_cells(one.money));
+        cells.extend(amount_and_currency_cells(one.money));
         cells.extend([
-            cell(one.provider),
-            cell(one.provider_ref),
-            cell(one.payment_status),
-            stamp(one.created_at),
+            cell_text_or_empty(one.provider),
+            cell_text_or_empty(one.provider_ref),
+            cell_text_or_empty(one.payment_status),
+            format_timestamp(one.created_at),
             next,
         ]);
         cells
     };
     let heads = "scope,key,order,payment,amount,currency,provider,provider_ref,status,since,next";
-    Sheet::new(
+    ExportSheet::new(
         name,
         heads,
-        ids.iter().filter_map(|id| world.record(id)).map(row),
+        ids.iter()
+            .filter_map(|id| world.newest_record_version(id))
+            .map(row),
     )
 }
 
-fn next_of(world: &World, record: &Record, now: Now) -> Span {
-    if let Some(retry_text) = retry_text::next_step_label(world, &record.id, now) {
+fn next_recovery_step_cell(world: &ConsoleData, record: &Record, now: Now) -> Span {
+    if let Some(retry_text) = retry_text::open_retry_status_label(world, &record.id, now) {
         return retry_text;
     }
     let has_look_up = world
         .records
         .get(&record.id)
         .is_some_and(|facts| !facts.evidence.is_empty());
-    if !has_look_up && let Some(surveyed) = world.surveyed(record) {
-        return plain(&surveyed.next);
+    if !has_look_up && let Some(surveyed) = world.payment_state_and_recovery_step(record) {
+        return plain_cell(&surveyed.next);
     }
-    match world.step(&record.id, now) {
-        Some(step) => plain(&next_step_label(&step)),
-        None if record.lease.is_live(world.db_now(now)) => plain(&"wait"),
-        None => plain(&"lookup"),
+    match world.next_recovery_step(&record.id, now) {
+        Some(step) => plain_cell(&recovery_step_short_name(&step)),
+        None if record.lease.is_live(world.database_time_for_ages(now)) => plain_cell(&"wait"),
+        None => plain_cell(&"lookup"),
     }
 }

@@ -2,36 +2,44 @@
 
 use std::cmp::Ordering;
 
-use crate::sheet::cell;
-use crate::world::World;
+use crate::sheet::cell_text_or_empty;
+use crate::world::ConsoleData;
 use payments::money::Money;
 use payments::record::Record;
 use payments::time::age;
 
-type Text = fn(&Record) -> String;
+type TextFieldGetter = fn(&Record) -> String;
 
-const FIELDS: [(&str, Text); 8] = [
+const TEXT_FILTER_FIELDS: [(&str, TextFieldGetter); 8] = [
     ("scope:", |record| record.id.scope.to_string()),
     ("key:", |record| record.id.key.to_string()),
-    ("order:", |record| cell(record.order.as_ref())),
-    ("payment:", |record| cell(record.payment.as_ref())),
-    ("provider:", |record| cell(record.provider.as_ref())),
-    ("at:", |record| cell(record.recovery_point.as_ref())),
-    ("status:", |record| cell(record.payment_status.as_ref())),
+    ("order:", |record| cell_text_or_empty(record.order.as_ref())),
+    ("payment:", |record| {
+        cell_text_or_empty(record.payment.as_ref())
+    }),
+    ("provider:", |record| {
+        cell_text_or_empty(record.provider.as_ref())
+    }),
+    ("at:", |record| {
+        cell_text_or_empty(record.recovery_point.as_ref())
+    }),
+    ("status:", |record| {
+        cell_text_or_empty(record.payment_status.as_ref())
+    }),
     ("amount:", |record| {
-        cell(
+        cell_text_or_empty(
             record
                 .money
                 .as_ref()
-                .map(|money| format!("{money} {}", money.amount())),
+                .map(|money| format!("{money} {}", money.format_amount())),
         )
     }),
 ];
 
-/// Compares a value of a record with a limit; `None` when either is not known.
-type Number = fn(&World, &Record, &str) -> Option<Ordering>;
+/// Compares a numeric field of a record with a filter's limit. It returns `None` when either is not known.
+type NumericFieldComparator = fn(&ConsoleData, &Record, &str) -> Option<Ordering>;
 
-const NUMBERS: [(&str, Number); 3] = [
+const NUMERIC_FILTER_FIELDS: [(&str, NumericFieldComparator); 3] = [
     ("amount", |_, record, limit| {
         let money = record.money.as_ref()?;
         Some(
@@ -52,9 +60,9 @@ const NUMBERS: [(&str, Number); 3] = [
     }),
 ];
 
-type Sign = fn(Ordering) -> bool;
+type ComparisonOperator = fn(Ordering) -> bool;
 
-const SIGNS: [(&str, Sign); 5] = [
+const COMPARISON_OPERATORS: [(&str, ComparisonOperator); 5] = [
     (">=", Ordering::is_ge),
     ("<=", Ordering::is_le),
     (">", Ordering::is_gt),
@@ -62,20 +70,22 @@ const SIGNS: [(&str, Sign); 5] = [
     ("=", Ordering::is_eq),
 ];
 
-/// Whether a record matches every term. A comparison with an unknown value never hides a record.
-pub fn matches(world: &World, record: &Record, filter: &str) -> bool {
-    all(filter, |term| {
+/// Whether a record matches every term of the filter. A comparison with an unknown value never hides a record.
+pub fn record_matches_filter(world: &ConsoleData, record: &Record, filter: &str) -> bool {
+    all_filter_terms_match(filter, |term| {
         match term
             .strip_prefix('@')
             .and_then(|name| world.setup.team.filters.get(name))
         {
-            Some(named) => Some(all(named, |term| fits(world, record, term))),
-            None => fits(world, record, term),
+            Some(named) => Some(all_filter_terms_match(named, |term| {
+                record_matches_filter_term(world, record, term)
+            })),
+            None => record_matches_filter_term(world, record, term),
         }
     })
 }
 
-fn all(filter: &str, fits: impl Fn(&str) -> Option<bool>) -> bool {
+fn all_filter_terms_match(filter: &str, fits: impl Fn(&str) -> Option<bool>) -> bool {
     let stays = |term: &str| {
         term.strip_prefix('!')
             .map_or_else(|| fits(term), |term| Some(!fits(term)?))
@@ -86,35 +96,43 @@ fn all(filter: &str, fits: impl Fn(&str) -> Option<bool>) -> bool {
         .all(|term| stays(term).unwrap_or(true))
 }
 
-fn fits(world: &World, record: &Record, term: &str) -> Option<bool> {
+fn record_matches_filter_term(world: &ConsoleData, record: &Record, term: &str) -> Option<bool> {
     let term = term.to_lowercase();
-    if let Some((compare, (holds, limit))) =
-        begins(&NUMBERS, &term).and_then(|(of, rest)| Some((of, begins(&SIGNS, rest)?)))
+    if let Some((compare, (holds, limit))) = find_by_prefix(&NUMERIC_FILTER_FIELDS, &term)
+        .and_then(|(of, rest)| Some((of, find_by_prefix(&COMPARISON_OPERATORS, rest)?)))
     {
         return compare(world, record, limit).map(holds);
     }
-    let has = |text: Text, value: &str| text(record).to_lowercase().contains(value);
-    Some(begins(&FIELDS, &term).map_or_else(
-        || FIELDS.iter().any(|(_, text)| has(*text, &term)) || is_named(world, record, &term),
+    let has = |text: TextFieldGetter, value: &str| text(record).to_lowercase().contains(value);
+    Some(find_by_prefix(&TEXT_FILTER_FIELDS, &term).map_or_else(
+        || {
+            TEXT_FILTER_FIELDS.iter().any(|(_, text)| has(*text, &term))
+                || order_or_customer_contains(world, record, &term)
+        },
         |(text, value)| {
-            has(text, value) || (term.starts_with("order:") && is_named(world, record, value))
+            has(text, value)
+                || (term.starts_with("order:") && order_or_customer_contains(world, record, value))
         },
     ))
 }
 
 /// Whether the order's number or the customer contains this lower-case text.
-fn is_named(world: &World, record: &Record, text: &str) -> bool {
-    let customer = world.customer_of(record).map(str::to_owned);
-    let mut names = world.order_number_of(record).into_iter().chain(customer);
+fn order_or_customer_contains(world: &ConsoleData, record: &Record, text: &str) -> bool {
+    let customer = world.customer_label_of_record(record).map(str::to_owned);
+    let mut names = world
+        .order_number_of_record(record)
+        .into_iter()
+        .chain(customer);
     names.any(|name| name.to_lowercase().contains(text))
 }
 
-/// Returns the first term with an invalid limit or an unknown filter name.
-pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
+/// Returns the first term of the filter that has an invalid limit or an unknown filter name.
+pub fn first_invalid_filter_term<'f>(world: &ConsoleData, filter: &'f str) -> Option<&'f str> {
     filter.split_whitespace().find(|term| {
         let term = term.trim_start_matches('!');
         let lower = term.to_lowercase();
-        let limit = |name| Some(begins(&SIGNS, lower.strip_prefix(name)?)?.1);
+        let limit =
+            |name| Some(find_by_prefix(&COMPARISON_OPERATORS, lower.strip_prefix(name)?)?.1);
         term.strip_prefix('@')
             .is_some_and(|name| !world.setup.team.filters.contains_key(name))
             || limit("amount").is_some_and(|limit| Money::parse_major_units(limit, "KWD").is_none())
@@ -124,20 +142,19 @@ pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
 }
 
 /// Finds the table row whose name is a prefix of `text`, and returns it with the rest of the text.
-fn begins<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T, &'t str)> {
+fn find_by_prefix<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T, &'t str)> {
     table
         .iter()
         .find_map(|(name, row)| Some((*row, text.strip_prefix(name)?)))
 }
 
-/// Whether the last term is a prefix of a field or filter name, and so reveals nothing about a
-/// customer.
-pub fn is_syntax(world: &World, filter: &str) -> bool {
+/// Whether the filter's last term is a prefix of a field or filter name, and so reveals nothing about a customer.
+pub fn filter_ends_in_keyword_prefix(world: &ConsoleData, filter: &str) -> bool {
     let term = filter.rsplit([' ', '!', '@']).next().unwrap_or_default();
-    let names = FIELDS
+    let names = TEXT_FILTER_FIELDS
         .map(|(name, _)| name)
         .into_iter()
-        .chain(NUMBERS.map(|(name, _)| name));
+        .chain(NUMERIC_FILTER_FIELDS.map(|(name, _)| name));
     names
         .chain(world.setup.team.filters.keys().map(String::as_str))
         .any(|name| name.starts_with(term))

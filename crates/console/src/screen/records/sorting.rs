@@ -6,18 +6,18 @@ use payments::record::Record;
 
 /// The sort key for records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Sort {
+pub enum RecordSortKey {
     #[default]
     Age,
     /// Largest amount first, currency by currency: amounts of two currencies are not compared.
     Money,
-    /// The key that expires first at the provider comes first.
+    /// The record whose idempotency key expires first at the provider comes first.
     KeyLeft,
-    /// By scope and key.
+    /// Sorts by scope, and then by idempotency key.
     Key,
 }
 
-impl Sort {
+impl RecordSortKey {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Age => "AGE",
@@ -39,17 +39,17 @@ impl Sort {
 
 /// The sort direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Order {
+pub enum SortDirection {
     #[default]
     Pressing,
     /// The least urgent first.
     Reversed,
 }
 
-impl Order {
-    /// Returns the other one.
+impl SortDirection {
+    /// Returns the opposite sort direction.
     #[must_use]
-    pub fn other(self) -> Self {
+    pub fn reversed(self) -> Self {
         match self {
             Self::Pressing => Self::Reversed,
             Self::Reversed => Self::Pressing,
@@ -58,15 +58,15 @@ impl Order {
 }
 
 /// Compares two records so that the most urgent comes first.
-pub(super) fn compare(sort: Sort, a: &Record, b: &Record) -> Ordering {
+pub(super) fn compare_records_by_urgency(sort: RecordSortKey, a: &Record, b: &Record) -> Ordering {
     let by_age = || {
         a.created_at
             .cmp(&b.created_at)
             .then_with(|| a.id.cmp(&b.id))
     };
     match sort {
-        Sort::Age => by_age(),
-        Sort::Money => match (&a.money, &b.money) {
+        RecordSortKey::Age => by_age(),
+        RecordSortKey::Money => match (&a.money, &b.money) {
             (Some(x), Some(y)) => x
                 .currency
                 .cmp(&y.currency)
@@ -77,7 +77,7 @@ pub(super) fn compare(sort: Sort, a: &Record, b: &Record) -> Ordering {
             (None, None) => by_age(),
         },
         // An unknown first use is the most urgent, because the key may already have expired.
-        Sort::KeyLeft => a.first_key_use.cmp(&b.first_key_use).then_with(by_age),
-        Sort::Key => a.id.cmp(&b.id),
+        RecordSortKey::KeyLeft => a.first_key_use.cmp(&b.first_key_use).then_with(by_age),
+        RecordSortKey::Key => a.id.cmp(&b.id),
     }
 }

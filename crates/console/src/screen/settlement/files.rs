@@ -1,13 +1,16 @@
 //! Exports the open breaks as a sheet, for settling them with the provider.
 
-use crate::sheet::{Sheet, cell, money_cells};
+use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use payments::settlement::{Break, Reconciliation};
-use payments::time::stamp;
+use payments::time::format_timestamp;
 
-const HEADS: &str = "break,kind,provider,provider_ref,scope,key,order,payment,ours,ours_currency,theirs,theirs_currency,\
+const BREAK_EXPORT_HEADERS: &str = "break,kind,provider,provider_ref,scope,key,order,payment,ours,ours_currency,theirs,theirs_currency,\
                      at,first_seen,owner,report,line";
 
-pub fn breaks<'a>(all: &Reconciliation, shown: impl Iterator<Item = &'a Break>) -> Sheet {
+pub fn breaks_export_sheet<'a>(
+    all: &Reconciliation,
+    shown: impl Iterator<Item = &'a Break>,
+) -> ExportSheet {
     let row = |one: Break| {
         let report = all
             .reports
@@ -21,21 +24,25 @@ pub fn breaks<'a>(all: &Reconciliation, shown: impl Iterator<Item = &'a Break>) 
             one.provider.to_string(),
         ];
         cells.extend([
-            cell(one.provider_ref),
-            cell(scope),
-            cell(key),
-            cell(one.order),
-            cell(one.payment),
+            cell_text_or_empty(one.provider_ref),
+            cell_text_or_empty(scope),
+            cell_text_or_empty(key),
+            cell_text_or_empty(one.order),
+            cell_text_or_empty(one.payment),
         ]);
-        cells.extend([one.ours, one.theirs].into_iter().flat_map(money_cells));
+        cells.extend(
+            [one.ours, one.theirs]
+                .into_iter()
+                .flat_map(amount_and_currency_cells),
+        );
         cells.extend([
-            cell(one.at.map(stamp)),
-            stamp(one.first_seen),
-            cell(one.owner),
+            cell_text_or_empty(one.at.map(format_timestamp)),
+            format_timestamp(one.first_seen),
+            cell_text_or_empty(one.owner),
             report,
-            cell(one.line),
+            cell_text_or_empty(one.line),
         ]);
         cells
     };
-    Sheet::new("breaks", HEADS, shown.cloned().map(row))
+    ExportSheet::new("breaks", BREAK_EXPORT_HEADERS, shown.cloned().map(row))
 }

@@ -3,24 +3,27 @@
 use ratatui::layout::Rect;
 
 use super::SettlementScreenState;
-use super::summary::{meaning, sign_of};
-use super::weigh::{AGES, OLD, by_age, matched, since_of, total_differences};
-use crate::screen::records::Order;
-use crate::ui::widgets::rows::{self, span};
+use super::summary::{break_severity_marker, describe_break_kind};
+use super::weigh::{
+    BREAK_AGE_BUCKETS, OVERDUE_BREAK_AGE, break_start_time, count_breaks_by_age,
+    format_matched_line_percentage, sum_break_differences,
+};
+use crate::screen::records::SortDirection;
+use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
-use crate::world::World;
+use crate::world::ConsoleData;
 use payments::money::Totals;
-use payments::settlement::{Break, BreakKind, Reconciliation, Report};
+use payments::settlement::{Break, BreakKind, LoadedSettlementReport, Reconciliation};
 use payments::text::glyphs::Charset;
-use payments::text::wide::{Keep, cut};
-use payments::time::{Instant, Now, age, format_duration, since};
+use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
+use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
 
-/// Returns the instructions that are shown while no report is loaded.
-pub fn no_report() -> Vec<Line> {
+/// Returns the instructions that are shown while no settlement report is loaded.
+pub fn no_settlement_report_lines() -> Vec<Line> {
     vec![
         Line::new(Role::Unknown, " ? NOT KNOWN")
-            .then("  No settlement report is loaded, so nothing was compared."),
+            .append_plain("  No settlement report is loaded, so nothing was compared."),
         Line::plain("   To load one, run in a shell: unstuck reconcile --provider stripe FILE"),
         Line::new(
             Role::Dim,
@@ -29,36 +32,49 @@ pub fn no_report() -> Vec<Line> {
     ]
 }
 
-/// Returns the summary lines of the screen.
-pub fn lines(
-    world: &World,
+/// Returns the summary lines of the Settlement screen.
+pub fn settlement_summary_lines(
+    world: &ConsoleData,
     all: &Reconciliation,
     state: &SettlementScreenState,
     charset: Charset,
     now: Now,
 ) -> Vec<Line> {
-    let at = world.db_now(now);
-    let mut lines = vec![reports_line(all, charset, at), breaks_line(all, at)];
-    lines.extend(
-        all.reports
-            .first()
-            .map(|newest| Line::new(Role::Dim, format!(" {}", describe_totals(newest)))),
-    );
+    let at = world.database_time_for_ages(now);
+    let mut lines = vec![
+        newest_settlement_report_line(all, charset, at),
+        breaks_summary_line(all, at),
+    ];
+    lines.extend(all.reports.first().map(|newest| {
+        Line::new(
+            Role::Dim,
+            format!(" {}", describe_settlement_totals(newest)),
+        )
+    }));
     if !all.breaks.is_empty() {
-        lines.push(order_line(world, all, state));
+        lines.push(filter_and_sort_line(world, all, state));
     }
-    lines.extend(rows::arrived(state.list.arrived(), "break", "breaks"));
+    lines.extend(rows::new_rows_notice(
+        state.list.hidden_new_row_count(),
+        "break",
+        "breaks",
+    ));
     lines
 }
 
 /// The maximum width of a file name in the summary.
-const NAME_WIDTH: usize = 34;
+const MAX_FILE_NAME_WIDTH: usize = 34;
 
-fn reports_line(all: &Reconciliation, charset: Charset, at: Instant) -> Line {
+fn newest_settlement_report_line(all: &Reconciliation, charset: Charset, at: Instant) -> Line {
     let Some(newest) = all.reports.first() else {
         return Line::empty();
     };
-    let name = cut(&newest.name, NAME_WIDTH, Keep::End, charset);
+    let name = truncate_to_width(
+        &newest.name,
+        MAX_FILE_NAME_WIDTH,
+        EndKeptOnTruncation::End,
+        charset,
+    );
     let loaded = format_duration(age(newest.loaded_at, at));
     let more = match all.reports.len() {
         0 | 1 => ".".to_owned(),
@@ -70,60 +86,62 @@ fn reports_line(all: &Reconciliation, charset: Charset, at: Instant) -> Line {
     ))
 }
 
-/// Returns the number of lines and of matched lines in all reports.
-fn sums(all: &Reconciliation) -> (u64, u64) {
-    let sum = |of: fn(&Report) -> u64| all.reports.iter().map(of).fold(0_u64, u64::saturating_add);
+/// Returns the number of lines and of matched lines in all settlement reports.
+fn total_and_matched_line_counts(all: &Reconciliation) -> (u64, u64) {
+    let sum = |of: fn(&LoadedSettlementReport) -> u64| {
+        all.reports.iter().map(of).fold(0_u64, u64::saturating_add)
+    };
     (sum(|r| r.lines), sum(|r| r.matched))
 }
 
-fn breaks_line(all: &Reconciliation, at: Instant) -> Line {
-    let (lines, fit) = sums(all);
-    let share = match matched(fit, lines) {
+fn breaks_summary_line(all: &Reconciliation, at: Instant) -> Line {
+    let (lines, fit) = total_and_matched_line_counts(all);
+    let share = match format_matched_line_percentage(fit, lines) {
         Some(share) => format!("Matched {share}"),
         None if lines == 0 => "No lines to match.".to_owned(),
         None => format!("Matched NOT KNOWN: {fit} of {lines} lines is impossible"),
     };
-    let Some(oldest) = all.breaks.iter().map(since_of).min() else {
+    let Some(oldest) = all.breaks.iter().map(break_start_time).min() else {
         return if fit == lines {
-            Line::new(Role::Good, "ok No breaks.").then(format!("  {share}"))
+            Line::new(Role::Good, "ok No breaks.").append_plain(format!("  {share}"))
         } else {
             Line::new(Role::Unknown, " ? No break is open")
-                .then(format!(", but not every line matched. {share}"))
+                .append_plain(format!(", but not every line matched. {share}"))
         };
     };
-    let old = age(oldest, at) > OLD;
+    let old = age(oldest, at) > OVERDUE_BREAK_AGE;
     let (sign, role) = if old {
         (" !", Role::Caution)
     } else {
         ("  ", Role::Normal)
     };
-    let count = all.count();
+    let count = all.break_count_label();
     let noun = if all.breaks.len() == 1 {
         "break"
     } else {
         "breaks"
     };
     let at_least = if all.is_truncated { "at least " } else { "" };
-    Line::new(role, format!("{sign} {count} {noun}")).then(format!(
+    Line::new(role, format!("{sign} {count} {noun}")).append_plain(format!(
         " · {at_least}{} · oldest {} · {share}",
-        total_differences(all.breaks.iter()),
+        sum_break_differences(all.breaks.iter()),
         format_duration(age(oldest, at))
     ))
 }
 
-/// Returns the line that replaces an empty list. It says "ok" only if every line matched.
-pub fn nothing_open(all: &Reconciliation) -> Line {
-    let (lines, fit) = sums(all);
+/// Returns the line that replaces an empty list of settlement breaks. It says "ok" only if every report line matched.
+pub fn no_open_breaks_line(all: &Reconciliation) -> Line {
+    let (lines, fit) = total_and_matched_line_counts(all);
     if fit == lines {
         Line::plain("ok Every line of the reports was compared, and matches.")
     } else {
         Line::new(Role::Unknown, " ? ")
-            .then("The unmatched lines have since been settled, or are not listed here.")
+            .append_plain("The unmatched lines have since been settled, or are not listed here.")
     }
 }
 
-/// Describes a report's totals in each currency, and whether they equal the totals that it states.
-pub fn describe_totals(report: &Report) -> String {
+/// Describes a settlement report's totals in each currency, and whether they equal the totals that it states.
+pub fn describe_settlement_totals(report: &LoadedSettlementReport) -> String {
     let or_none = |totals: &Totals| {
         if totals.is_empty() {
             "none".to_owned()
@@ -143,37 +161,41 @@ pub fn describe_totals(report: &Report) -> String {
     )
 }
 
-fn order_line(world: &World, all: &Reconciliation, state: &SettlementScreenState) -> Line {
+fn filter_and_sort_line(
+    world: &ConsoleData,
+    all: &Reconciliation,
+    state: &SettlementScreenState,
+) -> Line {
     let glyphs = world.setup.look.glyphs;
     let arrow = match state.order {
-        Order::Pressing => glyphs.order.0,
-        Order::Reversed => glyphs.order.1,
+        SortDirection::Pressing => glyphs.order.0,
+        SortDirection::Reversed => glyphs.order.1,
     };
     let kind = state.kind.map_or("all", BreakKind::as_str);
     Line::new(Role::Dim, " Kind: ")
-        .then(kind)
-        .and(Role::Dim, " (f)   Sort: ")
-        .then(format!("{} {arrow}", state.sort.as_str()))
-        .and(
+        .append_plain(kind)
+        .append_styled(Role::Dim, " (f)   Sort: ")
+        .append_plain(format!("{} {arrow}", state.sort.as_str()))
+        .append_styled(
             Role::Dim,
             format!(
                 " (o)   {} of {}, rows stay in place",
-                state.list.order().len(),
-                all.count()
+                state.list.row_order().len(),
+                all.break_count_label()
             ),
         )
 }
 
-const KINDS: &[Column] = &[
-    Column::text("KIND", 9, 0),
-    Column::numbers("COUNT", 5, 0),
-    Column::numbers("MONEY", 16, 1).up_to(44),
-    Column::numbers("OLDEST", 6, 3),
-    Column::text("MEANING", 32, 2),
+const BREAK_KIND_COLUMNS: &[Column] = &[
+    Column::for_text("KIND", 9, 0),
+    Column::for_numbers("COUNT", 5, 0),
+    Column::for_numbers("MONEY", 16, 1).with_max_width(44),
+    Column::for_numbers("OLDEST", 6, 3),
+    Column::for_text("MEANING", 32, 2),
 ];
 
-/// Draws the table of kinds. Kinds without breaks are listed too, to show that they were counted.
-pub fn kinds(
+/// Draws the table of settlement breaks by kind. Kinds without breaks are listed too, to show that they were counted.
+pub fn draw_break_kinds_table(
     canvas: &mut Canvas<'_>,
     area: Rect,
     all: &Reconciliation,
@@ -181,32 +203,36 @@ pub fn kinds(
     at: Instant,
 ) {
     let selected = shown.and_then(|kind| BreakKind::ALL.iter().position(|k| *k == kind));
-    rows::draw(canvas, area, KINDS, (&BreakKind::ALL, selected), |kind| {
-        Some(kind_cells(all, *kind, at))
-    });
+    rows::draw_list_rows(
+        canvas,
+        area,
+        BREAK_KIND_COLUMNS,
+        (&BreakKind::ALL, selected),
+        |kind| Some(break_kind_row_cells(all, *kind, at)),
+    );
 }
 
-fn of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &Break> {
+fn breaks_of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &Break> {
     all.breaks.iter().filter(move |one| one.kind == kind)
 }
 
-fn kind_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> Vec<Span> {
-    let count = of_kind(all, kind).count();
+fn break_kind_row_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> Vec<Span> {
+    let count = breaks_of_kind(all, kind).count();
     let (sign, role) = if count == 0 {
         ("  ", Role::Normal)
     } else {
-        sign_of(kind)
+        break_severity_marker(kind)
     };
-    let oldest = of_kind(all, kind)
-        .map(since_of)
+    let oldest = breaks_of_kind(all, kind)
+        .map(break_start_time)
         .min()
         .map_or_else(|| "-".to_owned(), |when| format_duration(age(when, at)));
-    let money = total_differences(of_kind(all, kind));
+    let money = sum_break_differences(breaks_of_kind(all, kind));
     vec![
-        span(role, sign),
-        span(role, kind.as_str()),
-        span(role, count.to_string()),
-        span(
+        styled_span(role, sign),
+        styled_span(role, kind.as_str()),
+        styled_span(role, count.to_string()),
+        styled_span(
             Role::Normal,
             if money.is_empty() {
                 "-".to_owned()
@@ -214,27 +240,31 @@ fn kind_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> Vec<Span> {
                 money.to_string()
             },
         ),
-        span(Role::Normal, oldest),
-        span(Role::Dim, meaning(kind)),
+        styled_span(Role::Normal, oldest),
+        styled_span(Role::Dim, describe_break_kind(kind)),
     ]
 }
 
-/// Breaks by kind in one line, where there is no room for the table.
-pub fn kinds_line(all: &Reconciliation) -> Line {
+/// Returns the counts of settlement breaks by kind in one line, for when there is no room for the table.
+pub fn break_counts_by_kind_line(all: &Reconciliation) -> Line {
     let counts: Vec<String> = BreakKind::ALL
         .into_iter()
-        .map(|kind| format!("{} {}", kind.as_str(), of_kind(all, kind).count()))
+        .map(|kind| format!("{} {}", kind.as_str(), breaks_of_kind(all, kind).count()))
         .collect();
     Line::plain(format!("   {}", counts.join(" · ")))
 }
 
-/// Breaks by age in one line.
-pub fn ages_line(all: &Reconciliation, at: Instant) -> Line {
+/// Returns the counts of settlement breaks by age in one line.
+pub fn break_counts_by_age_line(all: &Reconciliation, at: Instant) -> Line {
     let mut line = Line::new(Role::Heading, "   AGE ");
-    for (place, ((from, word), count)) in AGES.iter().zip(by_age(&all.breaks, at)).enumerate() {
+    for (place, ((from, word), count)) in BREAK_AGE_BUCKETS
+        .iter()
+        .zip(count_breaks_by_age(&all.breaks, at))
+        .enumerate()
+    {
         line.push(Role::Dim, if place == 0 { "  " } else { "   " });
         line.push(Role::Dim, format!("{word} "));
-        let role = if count > 0 && *from >= OLD {
+        let role = if count > 0 && *from >= OVERDUE_BREAK_AGE {
             Role::Caution
         } else {
             Role::Normal
@@ -244,11 +274,12 @@ pub fn ages_line(all: &Reconciliation, at: Instant) -> Line {
     line
 }
 
-/// Every report, for the wide window.
-pub fn reports(all: &Reconciliation, at: Instant) -> Vec<Line> {
+/// Returns the lines that describe every settlement report, for a wide window.
+pub fn settlement_report_list_lines(all: &Reconciliation, at: Instant) -> Vec<Line> {
     let mut lines = Vec::new();
     for report in &all.reports {
-        let share = matched(report.matched, report.lines).unwrap_or_else(|| "no lines".to_owned());
+        let share = format_matched_line_percentage(report.matched, report.lines)
+            .unwrap_or_else(|| "no lines".to_owned());
         lines.push(Line::plain(format!(" {}", report.name)));
         lines.push(Line::new(
             Role::Dim,
@@ -257,12 +288,16 @@ pub fn reports(all: &Reconciliation, at: Instant) -> Vec<Line> {
         if let (Some(from), Some(to)) = (report.from, report.to) {
             lines.push(Line::new(
                 Role::Dim,
-                format!("   {} to {}", since(from, at), since(to, at)),
+                format!(
+                    "   {} to {}",
+                    format_hh_mm_dated_unless_today(from, at),
+                    format_hh_mm_dated_unless_today(to, at)
+                ),
             ));
         }
         lines.push(Line::new(
             Role::Dim,
-            format!("   {}", describe_totals(report)),
+            format!("   {}", describe_settlement_totals(report)),
         ));
     }
     lines

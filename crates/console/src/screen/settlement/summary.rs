@@ -1,20 +1,23 @@
 //! The texts of a break: its sign, the meaning of its kind, and the next step.
 
-use super::weigh::{difference, since_of};
+use super::weigh::{break_amount_difference, break_start_time};
 use crate::ui::{Line, Role};
-use payments::settlement::{Break, BreakKind, Report};
-use payments::time::{Instant, age, clock, format_duration, since};
+use payments::settlement::{Break, BreakKind, LoadedSettlementReport};
+use payments::time::{
+    Instant, age, format_duration, format_hh_mm_dated_unless_today, format_time_of_day,
+};
 
-/// The sign of a kind. Money a customer may have paid for nothing, or paid twice, is critical.
-pub fn sign_of(kind: BreakKind) -> (&'static str, Role) {
+/// Returns the severity marker and style for a kind of break. The kinds in which a customer may have paid for nothing,
+/// or paid twice, are critical.
+pub fn break_severity_marker(kind: BreakKind) -> (&'static str, Role) {
     match kind {
         BreakKind::Orphan | BreakKind::Duplicate => ("!!", Role::Critical),
         BreakKind::Missing | BreakKind::Amount | BreakKind::Currency => (" !", Role::Caution),
     }
 }
 
-/// Explains a kind briefly enough for a column.
-pub fn meaning(kind: BreakKind) -> &'static str {
+/// Explains a kind of settlement break briefly enough for a table column.
+pub fn describe_break_kind(kind: BreakKind) -> &'static str {
     match kind {
         BreakKind::Orphan => "only in the report: likely stuck",
         BreakKind::Missing => "not in report: late or failed",
@@ -24,8 +27,8 @@ pub fn meaning(kind: BreakKind) -> &'static str {
     }
 }
 
-/// Returns the explanation of a break and the next step.
-fn advice(one: &Break) -> (&'static str, &'static str) {
+/// Returns the explanation of a settlement break, and what the operator should do next.
+fn break_explanation_and_advice(one: &Break) -> (&'static str, &'static str) {
     match (one.kind, one.record.is_some()) {
         (BreakKind::Orphan, true) => (
             "The provider has a charge that our database does not have.",
@@ -67,33 +70,39 @@ fn advice(one: &Break) -> (&'static str, &'static str) {
     }
 }
 
-/// One side of a break.
-pub fn side(money: Option<&payments::money::Money>) -> String {
+/// Formats the amount on one side of a break, ours or the provider's, or a dash if that side has none.
+pub fn format_amount_or_dash(money: Option<&payments::money::Money>) -> String {
     money.map_or_else(|| "-".to_owned(), ToString::to_string)
 }
 
-/// Returns the details of a break, which are shown beside the list.
-pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Line> {
-    let (sign, role) = sign_of(one.kind);
-    let (what, next) = advice(one);
-    let fact =
-        |name: &str, value: String| Line::new(Role::Dim, format!(" {name:<11} ")).then(value);
+/// Returns the details of a settlement break, which are shown beside the list.
+pub fn settlement_break_detail_lines(
+    one: &Break,
+    report: Option<&LoadedSettlementReport>,
+    at: Instant,
+) -> Vec<Line> {
+    let (sign, role) = break_severity_marker(one.kind);
+    let (what, next) = break_explanation_and_advice(one);
+    let fact = |name: &str, value: String| {
+        Line::new(Role::Dim, format!(" {name:<11} ")).append_plain(value)
+    };
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let mut lines = vec![
-        Line::new(role, format!("{sign} {} ", one.kind.as_str())).then(what),
+        Line::new(role, format!("{sign} {} ", one.kind.as_str())).append_plain(what),
         Line::empty(),
-        fact("ours", side(one.ours.as_ref())),
-        fact("theirs", side(one.theirs.as_ref())),
+        fact("ours", format_amount_or_dash(one.ours.as_ref())),
+        fact("theirs", format_amount_or_dash(one.theirs.as_ref())),
         fact(
             "differ by",
-            difference(one).map_or_else(|| "not comparable".to_owned(), |money| money.to_string()),
+            break_amount_difference(one)
+                .map_or_else(|| "not comparable".to_owned(), |money| money.to_string()),
         ),
         fact(
             "since",
             format!(
                 "{} ({})",
-                since(since_of(one), at),
-                format_duration(age(since_of(one), at))
+                format_hh_mm_dated_unless_today(break_start_time(one), at),
+                format_duration(age(break_start_time(one), at))
             ),
         ),
         fact("provider", one.provider.to_string()),
@@ -121,33 +130,34 @@ pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Li
         ),
     ];
     if let Some(report) = report {
-        lines.push(fact("report", place_of(one, report)));
+        lines.push(fact("report", break_location_in_report(one, report)));
     }
     lines.push(Line::empty());
-    lines.push(Line::new(Role::Heading, " NEXT ").then(next));
+    lines.push(Line::new(Role::Heading, " NEXT ").append_plain(next));
     lines
 }
 
-fn place_of(one: &Break, report: &Report) -> String {
+fn break_location_in_report(one: &Break, report: &LoadedSettlementReport) -> String {
     let line = one
         .line
         .map_or_else(String::new, |line| format!(", line {line}"));
     format!("{}{line}", report.name)
 }
 
-/// A break in one line: under the list of a small window.
-pub fn short_line(one: &Break) -> Line {
-    let (sign, role) = sign_of(one.kind);
-    let mut line = Line::new(role, format!("{sign} rb_{} ", one.number)).then(meaning(one.kind));
-    for (name, value) in named(one) {
+/// Summarises a break in one line, which is shown under the list in a small window.
+pub fn break_summary_line(one: &Break) -> Line {
+    let (sign, role) = break_severity_marker(one.kind);
+    let mut line = Line::new(role, format!("{sign} rb_{} ", one.number))
+        .append_plain(describe_break_kind(one.kind));
+    for (name, value) in break_identifiers(one) {
         line.push(Role::Dim, format!(" · {name} "));
         line.push(Role::Normal, value);
     }
     line
 }
 
-/// Returns the known identifiers of a break.
-fn named(one: &Break) -> Vec<(&'static str, String)> {
+/// Returns the known identifiers of a settlement break: its order, provider id, payment and record.
+fn break_identifiers(one: &Break) -> Vec<(&'static str, String)> {
     let names = [
         ("order", one.order.as_ref().map(ToString::to_string)),
         (
@@ -163,8 +173,8 @@ fn named(one: &Break) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-/// Returns the line that `y` copies, for a query to the provider.
-pub fn copied(one: &Break, report: Option<&Report>) -> String {
+/// Returns the one-line description of a settlement break that `y` copies, for an enquiry to the provider.
+pub fn break_clipboard_text(one: &Break, report: Option<&LoadedSettlementReport>) -> String {
     let mut parts = vec![
         format!(
             "rb_{} {} at {}",
@@ -172,19 +182,19 @@ pub fn copied(one: &Break, report: Option<&Report>) -> String {
             one.kind.as_str(),
             one.provider
         ),
-        format!("ours {}", side(one.ours.as_ref())),
-        format!("theirs {}", side(one.theirs.as_ref())),
+        format!("ours {}", format_amount_or_dash(one.ours.as_ref())),
+        format!("theirs {}", format_amount_or_dash(one.theirs.as_ref())),
         format!(
             "since {} {}",
-            since_of(one).date_naive(),
-            clock(since_of(one))
+            break_start_time(one).date_naive(),
+            format_time_of_day(break_start_time(one))
         ),
     ];
     parts.extend(
-        named(one)
+        break_identifiers(one)
             .into_iter()
             .map(|(name, value)| format!("{name} {value}")),
     );
-    parts.extend(report.map(|report| place_of(one, report)));
+    parts.extend(report.map(|report| break_location_in_report(one, report)));
     parts.join(" · ")
 }

@@ -7,28 +7,31 @@ use payments::settlement::{Break, BreakKind};
 use payments::time::{Instant, Seconds, age};
 
 /// A break older than this cannot be explained by the normal delay between two systems.
-pub const OLD: Seconds = Seconds(24 * 3_600);
+pub const OVERDUE_BREAK_AGE: Seconds = Seconds(24 * 3_600);
 
-/// The age buckets, each with its lower bound and label.
-pub const AGES: [(Seconds, &str); 4] = [
+/// The age buckets for settlement breaks, each with its lower bound and label.
+pub const BREAK_AGE_BUCKETS: [(Seconds, &str); 4] = [
     (Seconds(0), "<1h"),
     (Seconds(3_600), "1-24h"),
-    (OLD, "24-48h"),
+    (OVERDUE_BREAK_AGE, "24-48h"),
     (Seconds(48 * 3_600), ">48h"),
 ];
 
 /// Returns the start of a break: the time the money moved, if known. A time after the break was
 /// first seen comes from a wrong clock, and must not make the break look new for ever.
-pub fn since_of(one: &Break) -> Instant {
+pub fn break_start_time(one: &Break) -> Instant {
     one.at.map_or(one.first_seen, |at| at.min(one.first_seen))
 }
 
-/// Counts the breaks in each of [`AGES`].
-pub fn by_age(breaks: &[Break], at: Instant) -> [usize; AGES.len()] {
-    let mut counts = [0; AGES.len()];
+/// Counts the breaks in each of [`BREAK_AGE_BUCKETS`].
+pub fn count_breaks_by_age(breaks: &[Break], at: Instant) -> [usize; BREAK_AGE_BUCKETS.len()] {
+    let mut counts = [0; BREAK_AGE_BUCKETS.len()];
     for one in breaks {
-        let old = age(since_of(one), at);
-        let place = AGES.iter().rposition(|(from, _)| old >= *from).unwrap_or(0);
+        let old = age(break_start_time(one), at);
+        let place = BREAK_AGE_BUCKETS
+            .iter()
+            .rposition(|(from, _)| old >= *from)
+            .unwrap_or(0);
         if let Some(count) = counts.get_mut(place) {
             *count += 1;
         }
@@ -36,9 +39,9 @@ pub fn by_age(breaks: &[Break], at: Instant) -> [usize; AGES.len()] {
     counts
 }
 
-/// Returns the difference between the two sides. It is the whole amount if one side is missing, and
-/// `None` if the currencies differ.
-pub fn difference(one: &Break) -> Option<Money> {
+/// Returns the difference between our amount and the provider's in a settlement break. It is the whole amount if one
+/// side is missing, and `None` if the currencies differ.
+pub fn break_amount_difference(one: &Break) -> Option<Money> {
     match (&one.ours, &one.theirs) {
         (Some(ours), Some(theirs)) if ours.currency == theirs.currency => {
             let minor = theirs.minor.checked_sub(ours.minor)?.checked_abs()?;
@@ -55,11 +58,11 @@ pub fn difference(one: &Break) -> Option<Money> {
     }
 }
 
-/// Totals the differences by currency. If a break has two currencies, both sides count in full.
-pub fn total_differences<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals {
+/// Totals the differences of settlement breaks by currency. If a break has two currencies, both sides count in full.
+pub fn sum_break_differences<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals {
     let mut totals = Totals::default();
     for one in breaks {
-        match difference(one) {
+        match break_amount_difference(one) {
             Some(money) => totals.add(&money),
             // Use absolute values, so that opposite amounts do not cancel out.
             None => one.ours.iter().chain(&one.theirs).for_each(|money| {
@@ -75,16 +78,16 @@ pub fn total_differences<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals 
 
 /// The sort key for breaks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Sort {
+pub enum BreakSortKey {
     #[default]
     Age,
     /// Largest difference first, currency by currency.
     Money,
-    /// In the order of the kinds.
+    /// Sorts by the kind of break, in the order in which the kinds are declared.
     Kind,
 }
 
-impl Sort {
+impl BreakSortKey {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Age => "AGE",
@@ -105,15 +108,15 @@ impl Sort {
 }
 
 /// Compares two breaks so that the most urgent comes first.
-pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
+pub fn compare_breaks_by_urgency(sort: BreakSortKey, a: &Break, b: &Break) -> Ordering {
     let by_age = || {
-        since_of(a)
-            .cmp(&since_of(b))
+        break_start_time(a)
+            .cmp(&break_start_time(b))
             .then_with(|| a.number.cmp(&b.number))
     };
     match sort {
-        Sort::Age => by_age(),
-        Sort::Money => match (difference(a), difference(b)) {
+        BreakSortKey::Age => by_age(),
+        BreakSortKey::Money => match (break_amount_difference(a), break_amount_difference(b)) {
             (Some(x), Some(y)) => x
                 .currency
                 .cmp(&y.currency)
@@ -124,12 +127,12 @@ pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
             (Some(_), None) => Ordering::Greater,
             (None, None) => by_age(),
         },
-        Sort::Kind => a.kind.cmp(&b.kind).then_with(by_age),
+        BreakSortKey::Kind => a.kind.cmp(&b.kind).then_with(by_age),
     }
 }
 
-/// Returns the next kind that has breaks, or `None` to show all kinds.
-pub fn next_kind(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind> {
+/// Returns the next kind of settlement break to filter by, skipping kinds without breaks, or `None` to show all kinds.
+pub fn next_kind_with_breaks(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind> {
     let there = |kind: &BreakKind| breaks.iter().any(|one| one.kind == *kind);
     let from = shown.map_or(0, |kind| {
         BreakKind::ALL
@@ -140,10 +143,10 @@ pub fn next_kind(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind
     BreakKind::ALL.into_iter().skip(from).find(there)
 }
 
-/// Formats the matched share in thousandths of a percent. It rounds down, so that one unmatched
-/// line in a million does not read as 100 %. Returns `None` if there are no lines, or more matches
-/// than lines.
-pub fn matched(matched: u64, lines: u64) -> Option<String> {
+/// Formats the share of settlement report lines that matched, to a thousandth of a percent. It rounds down, so that one
+/// unmatched line in a million does not read as 100 %. Returns `None` if there are no lines, or more matches than
+/// lines.
+pub fn format_matched_line_percentage(matched: u64, lines: u64) -> Option<String> {
     if matched > lines {
         return None;
     }

@@ -7,20 +7,20 @@ use ratatui::layout::Rect;
 use crate::ui::{Canvas, Line, Role};
 
 #[derive(Debug, Clone)]
-pub struct Band {
-    /// The environment's name, and its role.
+pub struct StatusBar {
+    /// The environment's name, and the style in which it is drawn.
     pub environment: (String, Role),
     pub database: String,
-    /// The write mode, or empty while nothing is writable.
+    /// The label of the write mode and its style. The label is empty while nothing is writable.
     pub mode: (String, Role),
-    /// Extra facts for wide terminals.
+    /// Additional details, such as the operator's name, that only wide terminals show.
     pub extra: Vec<String>,
-    /// Age of the data.
+    /// The age of the displayed data as text, and its style.
     pub age: (String, Role),
     pub clock: String,
 }
 
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect, band: &Band) {
+pub fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &StatusBar) {
     let (name, role) = &band.environment;
     let mut start = Line::new(*role, format!(" {name} "));
     let mode = Line::new(band.mode.1, band.mode.0.clone());
@@ -35,10 +35,10 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, band: &Band) {
     };
     let clock = Line::new(Role::Dim, format!("   {} ", band.clock));
     if !band.mode.0.is_empty() && room(&start, &end, mode.width(charset) + 3) {
-        start = start.then("   ").join(mode);
+        start = start.append_plain("   ").append_line(mode);
     }
     if room(&start, &end, clock.width(charset)) {
-        end = end.join(clock);
+        end = end.append_line(clock);
     }
     let database = format!("  {}", band.database);
     if room(&start, &end, database.chars().count()) {
@@ -56,6 +56,6 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, band: &Band) {
             start.push(Role::Dim, fact);
         }
     }
-    canvas.line(area, &start);
-    canvas.line_right(area, &end);
+    canvas.draw_line(area, &start);
+    canvas.draw_right_aligned(area, &end);
 }

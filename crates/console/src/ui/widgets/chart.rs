@@ -2,30 +2,30 @@
 
 use crate::ui::{Line, Role};
 
-/// Dots of a column from none to four, left and right.
-const LEFT: [u32; 5] = [0x00, 0x40, 0x44, 0x46, 0x47];
-const RIGHT: [u32; 5] = [0x00, 0x80, 0xa0, 0xb0, 0xb8];
+/// The Braille dot patterns for heights from zero to four, in the left and the right half of a character.
+const LEFT_BRAILLE_DOTS: [u32; 5] = [0x00, 0x40, 0x44, 0x46, 0x47];
+const RIGHT_BRAILLE_DOTS: [u32; 5] = [0x00, 0x80, 0xa0, 0xb0, 0xb8];
 
-/// Columns of the scale in front of the chart.
-pub const SCALE: usize = 7;
+/// The width in columns of the scale to the left of the chart.
+pub const Y_AXIS_WIDTH: usize = 7;
 
 #[derive(Debug)]
 pub struct Chart<'a> {
-    /// Two for each column.
+    /// The values to plot, two for each column of the chart.
     pub values: &'a [Option<u64>],
-    /// The value at the upper edge.
+    /// The value at the upper edge of the chart.
     pub top: u64,
     pub role: Role,
     pub scale: fn(u64) -> String,
 }
 
 impl Chart<'_> {
-    /// Draws `rows` rows and the axis below them.
-    pub fn lines(&self, rows: usize) -> Vec<Line> {
+    /// Renders the chart as `rows` lines of text, followed by its axis.
+    pub fn render_lines(&self, rows: usize) -> Vec<Line> {
         let heights: Vec<usize> = self
             .values
             .iter()
-            .map(|value| self.height(value.unwrap_or(0), rows))
+            .map(|value| self.height_in_dots(value.unwrap_or(0), rows))
             .collect();
         let mut lines: Vec<Line> = (0..rows)
             .rev()
@@ -37,7 +37,7 @@ impl Chart<'_> {
                             .and_then(|h| table.get(above(h)).copied())
                             .unwrap_or(0)
                     };
-                    match dots(0, LEFT) | dots(1, RIGHT) {
+                    match dots(0, LEFT_BRAILLE_DOTS) | dots(1, RIGHT_BRAILLE_DOTS) {
                         0 => ' ',
                         dots => char::from_u32(0x2800 | dots).unwrap_or(' '),
                     }
@@ -48,8 +48,11 @@ impl Chart<'_> {
                     _ => String::new(),
                 };
                 let bars: String = heights.chunks(2).map(cell).collect();
-                Line::new(Role::Dim, format!("{label:>width$}│", width = SCALE - 1))
-                    .and(self.role, bars)
+                Line::new(
+                    Role::Dim,
+                    format!("{label:>width$}│", width = Y_AXIS_WIDTH - 1),
+                )
+                .append_styled(self.role, bars)
             })
             .collect();
         let axis: String = self
@@ -59,13 +62,13 @@ impl Chart<'_> {
             .collect();
         lines.push(Line::new(
             Role::Dim,
-            format!("{:>width$}└{axis}", "", width = SCALE - 1),
+            format!("{:>width$}└{axis}", "", width = Y_AXIS_WIDTH - 1),
         ));
         lines
     }
 
-    /// Returns a value's height in dots. A value above zero has at least one.
-    fn height(&self, value: u64, rows: usize) -> usize {
+    /// Returns the height of a value in Braille dots. A value above zero gets at least one dot.
+    fn height_in_dots(&self, value: u64, rows: usize) -> usize {
         let all = u64::try_from(rows.saturating_mul(4)).unwrap_or(0);
         usize::try_from(value.saturating_mul(all).div_ceil(self.top.max(1)).min(all)).unwrap_or(0)
     }
@@ -93,7 +96,7 @@ mod tests {
             role: Role::Critical,
             scale: |value| value.to_string(),
         };
-        let words: Vec<String> = chart.lines(2).iter().map(Line::plain_text).collect();
+        let words: Vec<String> = chart.render_lines(2).iter().map(Line::plain_text).collect();
         assert_eq!(words, ["     8│   ⣿", "     0│  ⣸⣿", "      └?───"]);
     }
 }

@@ -6,23 +6,23 @@ use crate::ui::{Canvas, Line, Role};
 
 /// One key and what it does, in a word or two.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Hint {
+pub struct KeyHint {
     pub key: String,
     pub does: &'static str,
 }
 
-/// Draws as many whole hints as fit. The help key is never dropped.
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint]) {
-    let add = |line: Line, hint: &&Hint| {
-        line.and(Role::Key, hint.key.clone())
-            .then(format!(" {}  ", hint.does))
+/// Draws as many whole key hints as fit in the footer. The help key is never dropped.
+pub fn draw_key_hints(canvas: &mut Canvas<'_>, area: Rect, hints: &[KeyHint]) {
+    let add = |line: Line, hint: &&KeyHint| {
+        line.append_styled(Role::Key, hint.key.clone())
+            .append_plain(format!(" {}  ", hint.does))
     };
-    let line = |hints: &[&Hint]| hints.iter().fold(Line::plain(" "), add);
-    let mut shown: Vec<&Hint> = hints.iter().collect();
+    let line = |hints: &[&KeyHint]| hints.iter().fold(Line::plain(" "), add);
+    let mut shown: Vec<&KeyHint> = hints.iter().collect();
     while line(&shown).width(canvas.charset()) > usize::from(area.width) + 2
         && let Some(least) = shown.iter().rposition(|hint| hint.key != "?")
     {
         shown.remove(least);
     }
-    canvas.line(area, &line(&shown));
+    canvas.draw_line(area, &line(&shown));
 }

@@ -5,65 +5,82 @@
 
 use crate::ui::{Line, Role};
 use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, Keep, fit, wrap};
-use payments::time::clock;
-use triage::lanes::{Entry, Gap, Lane, Lanes};
-use triage::page::{SHOWN, time};
-use triage::sequence::{Sequence, Tone};
+use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
+use payments::time::format_time_of_day;
+use triage::lanes::{CaseTimeline, CaseTimelineEntry, EmptyLaneReason, TimelineLane};
+use triage::page::{MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_time_of_day};
+use triage::sequence::{DiagramColourRole, SequenceDiagram};
 
-/// Below this width, the table is more readable than the diagram.
-const NARROW: usize = 100;
-/// The widths of the time and of the offset from the first entry.
-const TIME: usize = 13;
-const AFTER: usize = 9;
-/// The width of a lane's name.
-const NAME: usize = 11;
+/// The minimum width of the sequence diagram. Below it, the timeline is more readable as a table.
+const MIN_DIAGRAM_WIDTH: usize = 100;
+/// The widths of the timeline's columns for an event's time and for the time since the first event.
+const TIME_COLUMN_WIDTH: usize = 13;
+const ELAPSED_TIME_COLUMN_WIDTH: usize = 9;
+/// The width of the timeline's column that names an event's source, such as the client or the provider.
+const EVENT_SOURCE_COLUMN_WIDTH: usize = 11;
 
-/// The diagram with its heading; `None` where there is nothing to draw, or no room.
-pub fn drawing(sequence: &Sequence, width: usize, charset: Charset) -> Option<Vec<Line>> {
+/// Renders the timeline as a sequence diagram with a heading. Returns `None` if there is nothing to draw or no room.
+pub fn sequence_diagram_lines(
+    sequence: &SequenceDiagram,
+    width: usize,
+    charset: Charset,
+) -> Option<Vec<Line>> {
     let start = sequence
-        .start()
-        .filter(|_| width >= NARROW && sequence.fits(width))?;
+        .start_time()
+        .filter(|_| width >= MIN_DIAGRAM_WIDTH && sequence.fits_in_width(width))?;
     let role = |tone| match tone {
-        Tone::Line => Role::Dim,
-        Tone::Plain => Role::Normal,
-        Tone::Caution => Role::Caution,
-        Tone::Bad => Role::Critical,
-        Tone::Unknown => Role::Unknown,
-        Tone::Person => Role::Info,
+        DiagramColourRole::Line => Role::Dim,
+        DiagramColourRole::Plain => Role::Normal,
+        DiagramColourRole::Caution => Role::Caution,
+        DiagramColourRole::Bad => Role::Critical,
+        DiagramColourRole::Unknown => Role::Unknown,
+        DiagramColourRole::Person => Role::Info,
     };
-    let head = Line::new(Role::Heading, " WHAT HAPPENED")
-        .and(Role::Dim, format!("   seconds since {}", clock(start)));
+    let head = Line::new(Role::Heading, " WHAT HAPPENED").append_styled(
+        Role::Dim,
+        format!("   seconds since {}", format_time_of_day(start)),
+    );
     let rows = sequence.draw(width, charset).into_iter();
     let rows = rows.map(|row| {
         row.into_iter().fold(Line::empty(), |line, (tone, text)| {
-            line.and(role(tone), text)
+            line.append_styled(role(tone), text)
         })
     });
     Some([head, Line::empty()].into_iter().chain(rows).collect())
 }
 
-/// The timeline as rows of at most `width` columns.
-pub fn lines(lanes: &Lanes, width: usize, charset: Charset) -> Vec<Line> {
+/// Renders the timeline as table rows of at most `width` columns.
+pub fn timeline_table_lines(lanes: &CaseTimeline, width: usize, charset: Charset) -> Vec<Line> {
     let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
-    for entry in lanes.entries.iter().take(SHOWN) {
+    for entry in lanes.entries.iter().take(MAX_SHOWN_TIMELINE_ENTRIES) {
         let what = match &entry.reference {
             Some(reference) => format!("{} {reference}", entry.what),
             None => entry.what.clone(),
         };
-        let lead = lead(entry, lanes, charset);
-        let room = width.saturating_sub(TIME + AFTER + NAME + 4).max(10);
-        for (nth, text) in wrap(&what, room, charset).into_iter().enumerate() {
+        let lead = timestamp_and_elapsed_cells(entry, lanes, charset);
+        let room = width
+            .saturating_sub(
+                TIME_COLUMN_WIDTH + ELAPSED_TIME_COLUMN_WIDTH + EVENT_SOURCE_COLUMN_WIDTH + 4,
+            )
+            .max(10);
+        for (nth, text) in wrap_to_width(&what, room, charset).into_iter().enumerate() {
             let start = if nth == 0 {
-                lead.clone()
-                    .and(role(entry.lane), cell(entry.lane.as_str(), NAME, charset))
+                lead.clone().append_styled(
+                    event_source_style(entry.lane),
+                    left_aligned_cell(entry.lane.as_str(), EVENT_SOURCE_COLUMN_WIDTH, charset),
+                )
             } else {
-                Line::plain(" ".repeat(TIME + AFTER + NAME + 4))
+                Line::plain(" ".repeat(
+                    TIME_COLUMN_WIDTH + ELAPSED_TIME_COLUMN_WIDTH + EVENT_SOURCE_COLUMN_WIDTH + 4,
+                ))
             };
-            lines.push(start.then(text));
+            lines.push(start.append_plain(text));
         }
     }
-    let more = lanes.entries.len().saturating_sub(SHOWN);
+    let more = lanes
+        .entries
+        .len()
+        .saturating_sub(MAX_SHOWN_TIMELINE_ENTRIES);
     if more > 0 {
         lines.push(Line::new(Role::Dim, format!("   and {more} more")));
     }
@@ -71,39 +88,72 @@ pub fn lines(lanes: &Lanes, width: usize, charset: Charset) -> Vec<Line> {
         lanes
             .gaps
             .iter()
-            .map(|(lane, gap)| missing(*lane, *gap, charset)),
+            .map(|(lane, gap)| source_without_events_line(*lane, *gap, charset)),
     );
     lines
 }
 
-/// The time of an entry, and how long after the first it was.
-fn lead(entry: &Entry, lanes: &Lanes, charset: Charset) -> Line {
-    let after = lanes.after_start(entry).unwrap_or_default();
+/// Formats the time of a timeline event, and the time that has elapsed since the first event.
+fn timestamp_and_elapsed_cells(
+    entry: &CaseTimelineEntry,
+    lanes: &CaseTimeline,
+    charset: Charset,
+) -> Line {
+    let after = lanes.format_time_since_start(entry).unwrap_or_default();
     Line::new(Role::Dim, "   ")
-        .and(Role::Dim, cell(&time(entry), TIME, charset))
-        .then(" ")
-        .and(Role::Dim, cell(&after, AFTER, charset))
+        .append_styled(
+            Role::Dim,
+            left_aligned_cell(
+                &format_timeline_time_of_day(entry),
+                TIME_COLUMN_WIDTH,
+                charset,
+            ),
+        )
+        .append_plain(" ")
+        .append_styled(
+            Role::Dim,
+            left_aligned_cell(&after, ELAPSED_TIME_COLUMN_WIDTH, charset),
+        )
 }
 
-fn missing(lane: Lane, gap: Gap, charset: Charset) -> Line {
+fn source_without_events_line(lane: TimelineLane, gap: EmptyLaneReason, charset: Charset) -> Line {
     let (sign, role) = match gap {
-        Gap::NotReached => ("   ", Role::Dim),
-        Gap::NoSource => (" ? ", Role::Unknown),
+        EmptyLaneReason::NotReached => ("   ", Role::Dim),
+        EmptyLaneReason::NoSource => (" ? ", Role::Unknown),
     };
     Line::new(role, sign)
-        .and(Role::Dim, cell("--:--:--", TIME + 1 + AFTER, charset))
-        .and(role, cell(lane.as_str(), NAME, charset))
-        .and(role, gap.as_str())
+        .append_styled(
+            Role::Dim,
+            left_aligned_cell(
+                "--:--:--",
+                TIME_COLUMN_WIDTH + 1 + ELAPSED_TIME_COLUMN_WIDTH,
+                charset,
+            ),
+        )
+        .append_styled(
+            role,
+            left_aligned_cell(lane.as_str(), EVENT_SOURCE_COLUMN_WIDTH, charset),
+        )
+        .append_styled(role, gap.as_str())
 }
 
-fn cell(text: &str, width: usize, charset: Charset) -> String {
-    fit(text, width, Align::Left, Keep::Start, charset)
+fn left_aligned_cell(text: &str, width: usize, charset: Charset) -> String {
+    fit_to_width(
+        text,
+        width,
+        Align::Left,
+        EndKeptOnTruncation::Start,
+        charset,
+    )
 }
 
-/// Highlights the provider's entries, because verdicts rely on them.
-fn role(lane: Lane) -> Role {
+/// Returns the style for a source of timeline events. The provider's events are highlighted, because verdicts rely on
+/// them.
+fn event_source_style(lane: TimelineLane) -> Role {
     match lane {
-        Lane::Provider | Lane::Settlement => Role::Heading,
-        Lane::Client | Lane::Api | Lane::Record | Lane::Webhook => Role::Normal,
+        TimelineLane::Provider | TimelineLane::Settlement => Role::Heading,
+        TimelineLane::Client | TimelineLane::Api | TimelineLane::Record | TimelineLane::Webhook => {
+            Role::Normal
+        }
     }
 }

@@ -2,13 +2,13 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::layout::top;
-use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::table::{self, Column, Form, Table};
+use crate::ui::layout::split_top;
+use crate::ui::widgets::panel::wrap_lines;
+use crate::ui::widgets::table::{self, Column, Table, TableLayout};
 use crate::ui::{Canvas, Line, Role, Span};
 
-/// Draws rows by their identities, a sign and one span per column each.
-pub fn draw<Id>(
+/// Draws one table row for each id. `cells` returns a row's status sign, followed by one span per column.
+pub fn draw_list_rows<Id>(
     canvas: &mut Canvas<'_>,
     area: Rect,
     columns: &[Column],
@@ -20,23 +20,23 @@ pub fn draw<Id>(
         rows: ids.len(),
         selected,
     };
-    table::marked(canvas, area, what, form(area), |index| {
+    table::draw_with_overflow_hint(canvas, area, what, table_layout_for_area(area), |index| {
         ids.get(index).and_then(&cells).unwrap_or_default()
     });
 }
 
-/// Draws the reason why a list is not known, in place of the list.
-pub fn instead(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str>) {
-    let lines = wrapped(
-        &[not_known(what, why.unwrap_or_default())],
+/// Draws the reason why a list could not be read, in place of the list.
+pub fn draw_unavailable_reason(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str>) {
+    let lines = wrap_lines(
+        &[data_unavailable_line(what, why.unwrap_or_default())],
         usize::from(area.width),
         canvas,
     );
-    canvas.lines(area, &lines);
+    canvas.draw_lines(area, &lines);
 }
 
 /// Returns a line that announces new rows that are not shown yet.
-pub fn arrived(count: usize, singular: &str, plural: &str) -> Option<Line> {
+pub fn new_rows_notice(count: usize, singular: &str, plural: &str) -> Option<Line> {
     let text = match count {
         0 => return None,
         1 => format!(" i 1 new {singular}. Press R to show it."),
@@ -45,39 +45,39 @@ pub fn arrived(count: usize, singular: &str, plural: &str) -> Option<Line> {
     Some(Line::new(Role::Info, text))
 }
 
-/// Chooses cards if the area is too narrow for rows.
-pub fn form(area: Rect) -> Form {
+/// Chooses the card layout if the area is too narrow for table rows.
+pub fn table_layout_for_area(area: Rect) -> TableLayout {
     if area.width < 72 {
-        Form::Cards
+        TableLayout::Cards
     } else {
-        Form::Rows
+        TableLayout::Rows
     }
 }
 
 /// Draws a screen's summary, wrapped, and returns the area below it after a gap.
-pub fn sentence(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) -> Rect {
-    let rows = wrapped(lines, usize::from(area.width), canvas);
+pub fn draw_screen_summary(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) -> Rect {
+    let rows = wrap_lines(lines, usize::from(area.width), canvas);
     // The summary may take half of a small window, because it explains the rows.
     let most = (area.height / 2).max(3);
-    let (place, rest) = top(area, u16::try_from(rows.len()).unwrap_or(most).min(most));
-    canvas.lines(place, &rows);
-    top(rest, u16::from(rest.height > 10)).1
+    let (place, rest) = split_top(area, u16::try_from(rows.len()).unwrap_or(most).min(most));
+    canvas.draw_lines(place, &rows);
+    split_top(rest, u16::from(rest.height > 10)).1
 }
 
-/// A line that says why a panel is empty.
-pub fn not_known(what: &str, why: &str) -> Line {
-    Line::new(Role::Unknown, " ? NOT KNOWN").then(format!("  {what}: {why}"))
+/// Builds the "NOT KNOWN" line that says why a panel has no data.
+pub fn data_unavailable_line(what: &str, why: &str) -> Line {
+    Line::new(Role::Unknown, " ? NOT KNOWN").append_plain(format!("  {what}: {why}"))
 }
 
-/// A cell with a value, or with the words for a missing one.
-pub fn or(value: Option<impl ToString>, missing: &str) -> Span {
-    span(
+/// Builds a cell that shows the value, or the text `missing` if there is no value.
+pub fn span_or_placeholder(value: Option<impl ToString>, missing: &str) -> Span {
+    styled_span(
         Role::Normal,
         value.map_or_else(|| missing.to_owned(), |value| value.to_string()),
     )
 }
 
-pub fn span(role: Role, text: impl Into<String>) -> Span {
+pub fn styled_span(role: Role, text: impl Into<String>) -> Span {
     Span {
         role,
         text: text.into(),

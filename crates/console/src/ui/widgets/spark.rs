@@ -4,7 +4,7 @@ use payments::text::glyphs::Glyphs;
 
 /// Draws the last `width` values. An unknown value is `?`, never a low bar. The scale goes up to
 /// the largest value and at least to `full`, so that small values do not look alarming.
-pub fn bars(values: &[Option<u64>], width: usize, full: u64, glyphs: &Glyphs) -> String {
+pub fn sparkline_text(values: &[Option<u64>], width: usize, full: u64, glyphs: &Glyphs) -> String {
     let shown = values.iter().rev().take(width).rev();
     let top = values
         .iter()
@@ -43,12 +43,12 @@ mod tests {
     fn known_zero_and_not_known_differ() {
         let glyphs = Glyphs::for_charset(Charset::Unicode);
         assert_eq!(
-            bars(&[Some(0), None, Some(7), Some(1)], 6, 0, glyphs),
+            sparkline_text(&[Some(0), None, Some(7), Some(1)], 6, 0, glyphs),
             "  ▁?█▂"
         );
-        assert_eq!(bars(&[Some(0), Some(0)], 2, 0, glyphs), "▁▁");
+        assert_eq!(sparkline_text(&[Some(0), Some(0)], 2, 0, glyphs), "▁▁");
         assert_eq!(
-            bars(
+            sparkline_text(
                 &[Some(1), Some(0), Some(9)],
                 2,
                 0,
@@ -56,7 +56,7 @@ mod tests {
             ),
             "_#"
         );
-        assert_eq!(bars(&[], 2, 0, glyphs), "  ");
-        assert_eq!(bars(&[Some(1), Some(1)], 2, 70, glyphs), "▂▂");
+        assert_eq!(sparkline_text(&[], 2, 0, glyphs), "  ");
+        assert_eq!(sparkline_text(&[Some(1), Some(1)], 2, 70, glyphs), "▂▂");
     }
 }

@@ -5,66 +5,68 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::layout::{bottom, top};
+use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::{Canvas, Line, Role, Span};
 use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, Keep, columns, cut, fit};
+use payments::text::wide::{
+    Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
+};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Column {
     pub title: &'static str,
-    /// The minimum width.
+    /// The minimum width of the column.
     pub width: u16,
-    /// The maximum width.
+    /// The maximum width of the column.
     pub most: u16,
     /// The alignment. Numbers are right-aligned.
     pub align: Align,
     /// The end of a value that is kept when it is truncated.
-    pub keep: Keep,
+    pub keep: EndKeptOnTruncation,
     /// The order in which columns are dropped, highest first. A column with 0 is never dropped.
     pub leaves: u8,
 }
 
 impl Column {
-    /// A column of words.
-    pub const fn text(title: &'static str, width: u16, leaves: u8) -> Self {
+    /// Creates a left-aligned text column.
+    pub const fn for_text(title: &'static str, width: u16, leaves: u8) -> Self {
         Self {
             title,
             width,
             most: width,
             align: Align::Left,
-            keep: Keep::Start,
+            keep: EndKeptOnTruncation::Start,
             leaves,
         }
     }
 
     /// A column of numbers or money.
-    pub const fn numbers(title: &'static str, width: u16, leaves: u8) -> Self {
+    pub const fn for_numbers(title: &'static str, width: u16, leaves: u8) -> Self {
         Self {
             title,
             width,
             most: width,
             align: Align::Right,
-            keep: Keep::Start,
+            keep: EndKeptOnTruncation::Start,
             leaves,
         }
     }
 
     /// A column of keys or ids. Truncation keeps their ends, where they differ.
-    pub const fn ids(title: &'static str, width: u16, leaves: u8) -> Self {
+    pub const fn for_ids(title: &'static str, width: u16, leaves: u8) -> Self {
         Self {
             title,
             width,
             most: width,
             align: Align::Left,
-            keep: Keep::End,
+            keep: EndKeptOnTruncation::End,
             leaves,
         }
     }
 
     /// Sets the maximum width.
     #[must_use]
-    pub const fn up_to(mut self, most: u16) -> Self {
+    pub const fn with_max_width(mut self, most: u16) -> Self {
         self.most = most;
         self
     }
@@ -79,7 +81,7 @@ pub struct Table<'a> {
 }
 
 /// Returns the first row to draw so that the selected row is visible.
-pub fn first_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
+pub fn first_visible_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
     let last_start = rows.saturating_sub(height);
     let selected = selected.unwrap_or(0);
     // Keep the selected row away from the edge, so that the following rows are visible.
@@ -88,38 +90,38 @@ pub fn first_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
         .min(last_start)
 }
 
-/// Draws the head and the visible rows. `row` gives a sign and one span per column.
-/// Returns how many rows lie below.
-pub fn draw(
+/// Draws the header and the visible rows. `row` returns a row's status sign and one span per column. Returns the number
+/// of rows below the visible ones.
+pub fn draw_table(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
     row: impl Fn(usize) -> Vec<Span>,
 ) -> usize {
     let charset = canvas.charset();
-    let (head, body) = top(area, 1);
+    let (head, body) = split_top(area, 1);
     let height = usize::from(body.height);
-    let first = first_row(table.selected, table.rows, height);
+    let first = first_visible_row(table.selected, table.rows, height);
     let rows: Vec<Vec<Span>> = (first..table.rows).take(height).map(row).collect();
-    let content = content(table.columns, &rows, charset);
-    let widths = widths(table.columns, &content, area.width.saturating_sub(4));
+    let content = content_widths(table.columns, &rows, charset);
+    let widths = fit_column_widths(table.columns, &content, area.width.saturating_sub(4));
     let mut line = Line::plain("    ");
     for (column, width) in table.columns.iter().zip(&widths) {
         if *width > 0 {
             line.push(
                 Role::Heading,
-                fit(
+                fit_to_width(
                     column.title,
                     usize::from(*width),
                     column.align,
-                    Keep::Start,
+                    EndKeptOnTruncation::Start,
                     charset,
                 ),
             );
             line.push(Role::Normal, "  ");
         }
     }
-    canvas.line(head, &line);
+    canvas.draw_line(head, &line);
     for ((y, index), spans) in (body.y..body.bottom()).zip(first..table.rows).zip(rows) {
         let place = Rect {
             y,
@@ -128,15 +130,15 @@ pub fn draw(
         };
         let mut spans = spans.into_iter();
         let sign = spans.next();
-        let mut line = mark(table.selected == Some(index));
+        let mut line = selection_marker(table.selected == Some(index));
         if let Some(sign) = sign {
-            line.push(sign.role, sign_of(&sign.text, charset));
+            line.push(sign.role, format_row_status_symbol(&sign.text, charset));
         }
         for ((column, width), span) in table.columns.iter().zip(&widths).zip(spans) {
             if *width > 0 {
                 line.push(
                     span.role,
-                    fit(
+                    fit_to_width(
                         &span.text,
                         usize::from(*width),
                         column.align,
@@ -147,26 +149,28 @@ pub fn draw(
                 line.push(Role::Normal, "  ");
             }
         }
-        canvas.line(place, &line);
+        canvas.draw_line(place, &line);
         if table.selected == Some(index) {
-            canvas.tint(place, Role::Selected);
+            canvas.restyle_area(place, Role::Selected);
         }
     }
     table.rows.saturating_sub(first + height)
 }
 
-/// Draws rows as cards of two lines, for narrow terminals. Returns how many rows lie below.
-pub fn cards(
+/// Draws each table row as a card of two lines, for narrow terminals. Returns the number of rows below the visible
+/// ones.
+pub fn draw_rows_as_cards(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
     row: impl Fn(usize) -> Vec<Span>,
 ) -> usize {
     let fit_rows = usize::from(area.height / 2).max(1);
-    let first = first_row(table.selected, table.rows, fit_rows);
+    let first = first_visible_row(table.selected, table.rows, fit_rows);
     let mut y = area.y;
     for index in (first..table.rows).take(fit_rows) {
-        let mut lines = card(table.columns, row(index), area.width, canvas.charset()).into_iter();
+        let mut lines =
+            format_row_as_card(table.columns, row(index), area.width, canvas.charset()).into_iter();
         for line in lines.by_ref().take(2) {
             if y >= area.bottom() {
                 break;
@@ -176,9 +180,12 @@ pub fn cards(
                 height: 1,
                 ..area
             };
-            canvas.line(place, &mark(table.selected == Some(index)).join(line));
+            canvas.draw_line(
+                place,
+                &selection_marker(table.selected == Some(index)).append_line(line),
+            );
             if table.selected == Some(index) {
-                canvas.tint(place, Role::Selected);
+                canvas.restyle_area(place, Role::Selected);
             }
             y = y.saturating_add(1);
         }
@@ -188,57 +195,62 @@ pub fn cards(
 
 /// The form in which a table's rows are drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
-    /// One row each, under a head.
+pub enum TableLayout {
+    /// Each table row takes one line, below a header.
     Rows,
-    /// Two rows each, for narrow terminals.
+    /// Each table row is drawn as a card of two lines, for narrow terminals.
     Cards,
 }
 
 /// Draws a table, with a hint if some rows do not fit.
-pub fn marked(
+pub fn draw_with_overflow_hint(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
-    form: Form,
+    form: TableLayout,
     row: impl Fn(usize) -> Vec<Span>,
 ) {
     let fits = match form {
-        Form::Rows => area.height.saturating_sub(1),
-        Form::Cards => area.height / 2,
+        TableLayout::Rows => area.height.saturating_sub(1),
+        TableLayout::Cards => area.height / 2,
     };
     let (list, mark) = if table.rows > usize::from(fits) && area.height > 4 {
-        bottom(area, 1)
+        split_bottom(area, 1)
     } else {
         (area, Rect::default())
     };
     let below = match form {
-        Form::Rows => draw(canvas, list, table, row),
-        Form::Cards => cards(canvas, list, table, row),
+        TableLayout::Rows => draw_table(canvas, list, table, row),
+        TableLayout::Cards => draw_rows_as_cards(canvas, list, table, row),
     };
     let message = if below > 0 {
         format!("   {below} more below (G = last).")
     } else {
         "   More above (g = first).".to_owned()
     };
-    canvas.line(mark, &Line::new(Role::Dim, message));
+    canvas.draw_line(mark, &Line::new(Role::Dim, message));
 }
 
 /// Returns the marker of the selected row, so that selection does not depend on colour alone.
-pub fn mark(is_selected: bool) -> Line {
+pub fn selection_marker(is_selected: bool) -> Line {
     Line::new(Role::Key, if is_selected { "▌" } else { " " })
 }
 
-fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Vec<Line> {
+fn format_row_as_card(
+    titles: &[Column],
+    spans: Vec<Span>,
+    width: u16,
+    charset: Charset,
+) -> Vec<Line> {
     let mut spans = spans.into_iter();
     let sign = spans.next();
     let mut first = Line::empty();
     if let Some(sign) = sign {
-        first.push(sign.role, sign_of(&sign.text, charset));
+        first.push(sign.role, format_row_status_symbol(&sign.text, charset));
     }
     let mut below: Vec<(usize, &Column, Span)> = Vec::new();
     for (place, (column, span)) in titles.iter().zip(spans).enumerate() {
-        let text = cut(&span.text, usize::from(column.most), column.keep, charset);
+        let text = truncate_to_width(&span.text, usize::from(column.most), column.keep, charset);
         if column.leaves <= 1 {
             if first.0.len() > 1 {
                 first.push(Role::Normal, " ");
@@ -259,7 +271,7 @@ fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Ve
     below.sort_by_key(|(_, column, _)| column.leaves);
     let mut room = usize::from(width).saturating_sub(4);
     below.retain(|(_, column, span)| {
-        let needs = columns(&span.text, charset) + column.title.len() + 3;
+        let needs = escaped_text_width(&span.text, charset) + column.title.len() + 3;
         let fits = needs <= room;
         room = if fits {
             room.saturating_sub(needs)
@@ -278,22 +290,25 @@ fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Ve
     vec![first, second]
 }
 
-/// Formats a sign of two columns, followed by the row's mark if it has one.
-fn sign_of(text: &str, charset: Charset) -> String {
-    if columns(text, charset) <= 2 {
-        return format!("{} ", fit(text, 2, Align::Right, Keep::Start, charset));
+/// Formats a row's status symbol in two columns, followed by the operator's selection mark if the row has one.
+fn format_row_status_symbol(text: &str, charset: Charset) -> String {
+    if escaped_text_width(text, charset) <= 2 {
+        return format!(
+            "{} ",
+            fit_to_width(text, 2, Align::Right, EndKeptOnTruncation::Start, charset)
+        );
     }
-    fit(text, 3, Align::Left, Keep::Start, charset)
+    fit_to_width(text, 3, Align::Left, EndKeptOnTruncation::Start, charset)
 }
 
 /// The widest value of each column among the visible rows.
-fn content(titles: &[Column], rows: &[Vec<Span>], charset: Charset) -> Vec<u16> {
+fn content_widths(titles: &[Column], rows: &[Vec<Span>], charset: Charset) -> Vec<u16> {
     let widest = |place: usize| {
         let values = rows
             .iter()
             .filter_map(|row| row.get(place.saturating_add(1)));
         values
-            .map(|span| columns(&span.text, charset))
+            .map(|span| escaped_text_width(&span.text, charset))
             .max()
             .unwrap_or(0)
     };
@@ -304,7 +319,7 @@ fn content(titles: &[Column], rows: &[Vec<Span>], charset: Charset) -> Vec<u16> 
 
 /// Returns the width of each column, or 0 for a dropped one. A column grows no wider than its
 /// values.
-fn widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
+fn fit_column_widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
     let mut widths: Vec<u16> = columns.iter().map(|c| c.width).collect();
     let need = |widths: &[u16]| {
         widths
@@ -350,15 +365,15 @@ mod tests {
     #[test]
     fn the_least_needed_column_leaves_first() {
         let columns = [
-            Column::ids("KEY", 8, 0).up_to(12),
-            Column::text("NEXT", 8, 1),
-            Column::text("ORDER", 8, 2),
+            Column::for_ids("KEY", 8, 0).with_max_width(12),
+            Column::for_text("NEXT", 8, 1),
+            Column::for_text("ORDER", 8, 2),
         ];
-        assert_eq!(widths(&columns, &[20, 8, 8], 40), [12, 8, 8]);
-        assert_eq!(widths(&columns, &[20, 8, 8], 20), [10, 8, 0]);
-        assert_eq!(widths(&columns, &[20, 8, 8], 9), [9, 0, 0]);
+        assert_eq!(fit_column_widths(&columns, &[20, 8, 8], 40), [12, 8, 8]);
+        assert_eq!(fit_column_widths(&columns, &[20, 8, 8], 20), [10, 8, 0]);
+        assert_eq!(fit_column_widths(&columns, &[20, 8, 8], 9), [9, 0, 0]);
         assert_eq!(
-            widths(&columns, &[20, 8, 8], 3),
+            fit_column_widths(&columns, &[20, 8, 8], 3),
             [8, 0, 0],
             "the key stays, cut by the edge"
         );
@@ -367,21 +382,21 @@ mod tests {
     #[test]
     fn a_column_grows_only_as_far_as_its_values_need() {
         let columns = [
-            Column::ids("KEY", 8, 0).up_to(30),
-            Column::text("NEXT", 8, 1).up_to(30),
+            Column::for_ids("KEY", 8, 0).with_max_width(30),
+            Column::for_text("NEXT", 8, 1).with_max_width(30),
         ];
-        assert_eq!(widths(&columns, &[14, 20], 80), [14, 20]);
-        assert_eq!(widths(&columns, &[3, 3], 80), [8, 8]);
+        assert_eq!(fit_column_widths(&columns, &[14, 20], 80), [14, 20]);
+        assert_eq!(fit_column_widths(&columns, &[3, 3], 80), [8, 8]);
     }
 
     #[test]
     fn the_selected_row_is_in_view() {
-        assert_eq!(first_row(Some(0), 50, 10), 0);
-        assert_eq!(first_row(Some(49), 50, 10), 40);
-        assert_eq!(first_row(Some(20), 50, 10), 14);
-        assert_eq!(first_row(None, 5, 10), 0);
+        assert_eq!(first_visible_row(Some(0), 50, 10), 0);
+        assert_eq!(first_visible_row(Some(49), 50, 10), 40);
+        assert_eq!(first_visible_row(Some(20), 50, 10), 14);
+        assert_eq!(first_visible_row(None, 5, 10), 0);
         for selected in 0..50 {
-            let first = first_row(Some(selected), 50, 7);
+            let first = first_visible_row(Some(selected), 50, 7);
             assert!((first..first + 7).contains(&selected), "{selected}");
         }
     }

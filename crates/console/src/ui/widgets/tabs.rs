@@ -9,42 +9,45 @@ use crate::ui::{Canvas, Line, Role};
 
 #[derive(Debug, Clone)]
 pub struct Tab {
-    /// The digit that opens it.
+    /// The digit key that opens the tab.
     pub digit: char,
     pub titles: [&'static str; 2],
-    /// A count, or `?` when not known; empty for none.
+    /// The count that the tab shows. It is `?` if the count is not known, and empty if the tab has none.
     pub count: String,
-    /// The style of the count.
+    /// The style of the count on the tab.
     pub role: Role,
-    /// Whether this is the screen shown.
-    pub here: Here,
+    /// Whether this tab's screen is the one that is displayed.
+    pub here: IsCurrentTab,
 }
 
 /// Whether a tab is the one shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Here {
+pub enum IsCurrentTab {
     Yes,
     No,
 }
 
-/// The count of a tab whose screen is off because its table is not mapped.
-const OFF: &str = "-";
+/// The placeholder that replaces the count on a tab whose screen is disabled, because its database table is not mapped.
+const DISABLED_TAB_PLACEHOLDER: &str = "-";
 
-/// Draws the tabs. Those that are off are listed at the right, if there is room.
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
+/// Draws the tab bar. Disabled tabs are listed at the right, if there is room.
+pub fn draw_tab_bar(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
     let (off, tabs): (Vec<Tab>, Vec<Tab>) = all
         .iter()
         .cloned()
-        .partition(|tab| tab.count == OFF && tab.here == Here::No);
+        .partition(|tab| tab.count == DISABLED_TAB_PLACEHOLDER && tab.here == IsCurrentTab::No);
     let tabs = &tabs;
-    let mut rows = vec![row(tabs, 0, "   "), row(tabs, 0, " ")];
-    rows.extend((0..=uncounted(tabs).count()).map(|bare| row_of(tabs, 1, " ", bare)));
-    rows.push(numbers(tabs));
+    let mut rows = vec![full_tab_bar(tabs, 0, "   "), full_tab_bar(tabs, 0, " ")];
+    rows.extend(
+        (0..=collapsible_tab_indexes(tabs).count())
+            .map(|bare| partly_collapsed_tab_bar(tabs, 1, " ", bare)),
+    );
+    rows.push(digits_only_tab_bar(tabs));
     let charset = canvas.charset();
     let fits = |line: &&Line| line.width(charset) <= usize::from(area.width);
     let line = rows.iter().find(fits).or(rows.last());
     let Some(line) = line else { return };
-    canvas.line(area, line);
+    canvas.draw_line(area, line);
     let names: Vec<String> = off
         .iter()
         .map(|tab| {
@@ -58,27 +61,27 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
     let off = Line::new(Role::Dim, format!("off: {} ", names.join(", ")));
     if !names.is_empty() && line.width(charset) + off.width(charset) + 3 <= usize::from(area.width)
     {
-        canvas.line_right(area, &off);
+        canvas.draw_right_aligned(area, &off);
     }
 }
 
 /// Returns the indexes of the tabs that can lose their title: those that have no count and are not
 /// current.
-fn uncounted(tabs: &[Tab]) -> impl Iterator<Item = usize> + '_ {
-    let can = |tab: &Tab| tab.here == Here::No && matches!(tab.count.as_str(), "" | "0");
+fn collapsible_tab_indexes(tabs: &[Tab]) -> impl Iterator<Item = usize> + '_ {
+    let can = |tab: &Tab| tab.here == IsCurrentTab::No && matches!(tab.count.as_str(), "" | "0");
     tabs.iter()
         .enumerate()
         .filter(move |(_, tab)| can(tab))
         .map(|(place, _)| place)
 }
 
-fn row(tabs: &[Tab], length: usize, gap: &str) -> Line {
-    row_of(tabs, length, gap, 0)
+fn full_tab_bar(tabs: &[Tab], length: usize, gap: &str) -> Line {
+    partly_collapsed_tab_bar(tabs, length, gap, 0)
 }
 
-/// Builds the row with the first `bare` of those tabs shown as a digit only.
-fn row_of(tabs: &[Tab], length: usize, gap: &str, bare: usize) -> Line {
-    let bare: Vec<usize> = uncounted(tabs).take(bare).collect();
+/// Builds the tab bar. Of the tabs that can lose their title, the first `bare` are shown as a digit only.
+fn partly_collapsed_tab_bar(tabs: &[Tab], length: usize, gap: &str, bare: usize) -> Line {
+    let bare: Vec<usize> = collapsible_tab_indexes(tabs).take(bare).collect();
     let mut line = Line::empty();
     for (index, tab) in tabs.iter().enumerate() {
         if index > 0 {
@@ -89,36 +92,36 @@ fn row_of(tabs: &[Tab], length: usize, gap: &str, bare: usize) -> Line {
             continue;
         }
         let title = tab.titles.get(length).copied().unwrap_or_default();
-        push(&mut line, tab, title);
+        push_tab_label(&mut line, tab, title);
     }
     line
 }
 
-fn numbers(tabs: &[Tab]) -> Line {
+fn digits_only_tab_bar(tabs: &[Tab]) -> Line {
     let mut line = Line::empty();
     for tab in tabs {
         match tab.here {
-            Here::Yes => push(
+            IsCurrentTab::Yes => push_tab_label(
                 &mut line,
                 tab,
                 tab.titles.get(1).copied().unwrap_or_default(),
             ),
-            Here::No => line.push(Role::Dim, tab.digit.to_string()),
+            IsCurrentTab::No => line.push(Role::Dim, tab.digit.to_string()),
         }
         line.push(Role::Normal, " ");
     }
     line
 }
 
-fn push(line: &mut Line, tab: &Tab, title: &str) {
+fn push_tab_label(line: &mut Line, tab: &Tab, title: &str) {
     let count = if tab.count.is_empty() {
         String::new()
     } else {
         format!(" {}", tab.count)
     };
     match tab.here {
-        Here::Yes => line.push(Role::Selected, format!("[{} {title}{count}]", tab.digit)),
-        Here::No => {
+        IsCurrentTab::Yes => line.push(Role::Selected, format!("[{} {title}{count}]", tab.digit)),
+        IsCurrentTab::No => {
             line.push(Role::Key, tab.digit.to_string());
             line.push(Role::Normal, format!(" {title}"));
             line.push(tab.role, count);
@@ -132,7 +135,11 @@ mod tests {
     use payments::text::glyphs::Charset;
 
     fn tab(digit: char, titles: [&'static str; 2], count: &str) -> Tab {
-        let here = if digit == '1' { Here::Yes } else { Here::No };
+        let here = if digit == '1' {
+            IsCurrentTab::Yes
+        } else {
+            IsCurrentTab::No
+        };
         Tab {
             digit,
             titles,
@@ -157,7 +164,7 @@ mod tests {
 
     #[test]
     fn eight_screens_fit_at_eighty_columns() {
-        let line = row(&eight("31", "1"), 1, " ");
+        let line = full_tab_bar(&eight("31", "1"), 1, " ");
         let message =
             "[1 Overview] 2 Stuck 31 3 Unkn 12 4 409/422 5 Invar 1 6 Recon 4 7 Ticket 8 Audit";
         assert_eq!(
@@ -169,13 +176,13 @@ mod tests {
     #[test]
     fn screens_with_nothing_to_count_lose_their_titles_first() {
         let tabs = eight("1000", "13");
-        let line = row_of(&tabs, 1, " ", 1);
+        let line = partly_collapsed_tab_bar(&tabs, 1, " ", 1);
         assert!(line.width(Charset::Unicode) <= 80, "{}", line.plain_text());
         assert_eq!(
             line.plain_text(),
             "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 Ticket 8 Audit"
         );
-        let all = row_of(&tabs, 1, " ", uncounted(&tabs).count());
+        let all = partly_collapsed_tab_bar(&tabs, 1, " ", collapsible_tab_indexes(&tabs).count());
         assert_eq!(
             all.plain_text(),
             "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 8"

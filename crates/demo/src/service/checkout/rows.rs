@@ -5,15 +5,15 @@ use std::time::Duration;
 use sqlx::PgExecutor;
 use sqlx::postgres::PgPool;
 
-use super::{Basket, Step};
-use crate::service::request::digest;
+use super::{CheckoutRequestBody, Step};
+use crate::service::request::truncated_sha256_hex;
 
 /// The state of a saga.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 pub(in crate::service) enum Saga {
     Running,
-    /// The saga is being rolled back, because a step before the pivot failed permanently.
+    /// The saga is being rolled back, because a step before the payment's capture failed permanently.
     Undoing,
     Shipped,
     Cancelled,
@@ -21,7 +21,7 @@ pub(in crate::service) enum Saga {
 
 impl Saga {
     /// Returns the status text that customers see.
-    pub(super) fn for_customers(self) -> &'static str {
+    pub(super) fn customer_status_text(self) -> &'static str {
         match self {
             Self::Running => "being prepared",
             Self::Undoing => "being cancelled",
@@ -37,7 +37,7 @@ pub(in crate::service) struct Checkout {
     pub(super) saga_id: String,
     pub(super) scope: String,
     #[sqlx(flatten)]
-    pub(in crate::service) basket: Basket,
+    pub(in crate::service) basket: CheckoutRequestBody,
     pub(in crate::service) state: Saga,
     pub(super) reason: Option<String>,
     pub(in crate::service) tries: i32,
@@ -45,11 +45,11 @@ pub(in crate::service) struct Checkout {
 
 impl Checkout {
     /// Inserts the saga and its steps unless they exist, and returns the saga.
-    pub(super) async fn begin(
+    pub(super) async fn find_or_create(
         pool: &PgPool,
         scope: &str,
         id: &str,
-        basket: &Basket,
+        basket: &CheckoutRequestBody,
     ) -> Result<Self, sqlx::Error> {
         sqlx::query(
             "WITH made AS (
@@ -60,7 +60,7 @@ impl Checkout {
              SELECT saga_id, position, step, step = 'capture', 'pending', order_id
              FROM made, (VALUES (1, 'reserve'), (2, 'capture'), (3, 'ship')) AS s(position, step)",
         )
-        .bind(format!("saga_{}", digest(&[scope, id], 6)))
+        .bind(format!("saga_{}", truncated_sha256_hex(&[scope, id], 6)))
         .bind(scope)
         .bind(id)
         .bind(&basket.order_id)
@@ -93,7 +93,7 @@ impl Checkout {
         taken.bind(lease.as_secs_f64()).fetch_optional(pool).await
     }
 
-    /// Releases the saga and schedules its next attempt after `pause`.
+    /// Releases the saga's lease and schedules its next attempt after `pause`.
     pub(in crate::service) async fn wait(
         &self,
         pool: &PgPool,
@@ -129,7 +129,7 @@ impl Checkout {
             .map(drop)
     }
 
-    /// Steps with their status, in order.
+    /// Returns the saga's steps with their statuses, in order.
     pub(in crate::service) async fn steps(
         &self,
         pool: &PgPool,
@@ -140,8 +140,8 @@ impl Checkout {
         steps.bind(&self.saga_id).fetch_all(pool).await
     }
 
-    /// Sets the status of a step. An unchanged status keeps its `updated_at`, because rule I13
-    /// measures the time since the last real change.
+    /// Sets the status of a saga step. An unchanged status keeps its `updated_at`, because monitoring rule I13 measures
+    /// the time since the last real change.
     pub(in crate::service) async fn step(
         &self,
         to: impl PgExecutor<'_>,

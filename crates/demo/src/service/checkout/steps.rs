@@ -7,9 +7,9 @@ use sqlx::PgConnection;
 use sqlx::postgres::PgPool;
 
 use super::Checkout;
-use crate::service::flow::Flow;
-use crate::service::records::Intent;
-use crate::service::request::digest;
+use crate::service::flow::PaymentFlow;
+use crate::service::records::IncomingPayment;
+use crate::service::request::truncated_sha256_hex;
 
 /// A step of a checkout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type, strum::IntoStaticStr)]
@@ -24,18 +24,18 @@ pub(in crate::service) enum Step {
     Ship,
 }
 
-/// The result of one attempt at a step.
+/// The result of one attempt at a step of the checkout saga.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::service) enum Ended {
     Done,
-    /// The outcome is unknown or the failure is temporary. The step is retried with the same key.
+    /// The outcome is unknown or the failure is temporary, so the saga step is retried with the same idempotency key.
     Again,
     Refused(String),
 }
 
 impl Checkout {
-    /// Returns the step's idempotency key, which is the same on every attempt.
-    fn step_key(&self, step: Step) -> String {
+    /// Returns the idempotency key of a saga step, which is the same on every attempt.
+    fn saga_step_idempotency_key(&self, step: Step) -> String {
         format!("{}:{}", self.saga_id, <&str>::from(step))
     }
 
@@ -43,9 +43,9 @@ impl Checkout {
     pub(in crate::service) async fn reserve(&self, pool: &PgPool) -> Result<Ended, sqlx::Error> {
         let mut tx = pool.begin().await?;
         if !self
-            .move_stock(
+            .record_stock_movement(
                 &mut tx,
-                &self.step_key(Step::Reserve),
+                &self.saga_step_idempotency_key(Step::Reserve),
                 -self.basket.quantity,
             )
             .await?
@@ -76,9 +76,9 @@ impl Checkout {
             return Ok(Ended::Refused("captured".to_owned()));
         }
         if self
-            .move_stock(
+            .record_stock_movement(
                 &mut tx,
-                &format!("{}:undo", self.step_key(Step::Reserve)),
+                &format!("{}:undo", self.saga_step_idempotency_key(Step::Reserve)),
                 self.basket.quantity,
             )
             .await?
@@ -95,7 +95,7 @@ impl Checkout {
     }
 
     /// Records a stock movement. Returns false if `step_key` already has one.
-    async fn move_stock(
+    async fn record_stock_movement(
         &self,
         tx: &mut PgConnection,
         step_key: &str,
@@ -113,10 +113,15 @@ impl Checkout {
         Ok(first.rows_affected() == 1)
     }
 
-    /// Charges the customer through the normal payment flow and its safeguards, using the step's
-    /// key.
-    pub(in crate::service) async fn capture(&self, flow: &Flow) -> Result<Ended, sqlx::Error> {
-        let (key, basket) = (self.step_key(Step::Capture), self.basket.clone());
+    /// Charges the customer through the normal payment flow and its safeguards, using the saga step's idempotency key.
+    pub(in crate::service) async fn capture(
+        &self,
+        flow: &PaymentFlow,
+    ) -> Result<Ended, sqlx::Error> {
+        let (key, basket) = (
+            self.saga_step_idempotency_key(Step::Capture),
+            self.basket.clone(),
+        );
         let hashed = [
             "SAGA",
             &self.scope,
@@ -124,9 +129,9 @@ impl Checkout {
             &basket.amount.to_string(),
             &basket.currency,
         ];
-        let intent = Intent {
-            fingerprint: digest(&hashed, 32),
-            payment: format!("pay_{}", digest(&[&self.scope, &key], 6)),
+        let intent = IncomingPayment {
+            fingerprint: truncated_sha256_hex(&hashed, 32),
+            payment: format!("pay_{}", truncated_sha256_hex(&[&self.scope, &key], 6)),
             scope: self.scope.clone(),
             key,
             order: basket.order_id,
@@ -134,7 +139,7 @@ impl Checkout {
             currency: basket.currency,
             customer: basket.customer_id,
         };
-        let answer = flow.answer(&intent).await?;
+        let answer = flow.handle_request(&intent).await?;
         Ok(match answer.code {
             StatusCode::CREATED => Ended::Done,
             StatusCode::PAYMENT_REQUIRED => {
@@ -146,16 +151,19 @@ impl Checkout {
         })
     }
 
-    /// Sends the parcel, under the step's key.
-    pub(in crate::service) async fn ship(&self, flow: &Flow) -> Result<Ended, sqlx::Error> {
+    /// Asks the carrier to ship the parcel, using the saga step's idempotency key.
+    pub(in crate::service) async fn ship(&self, flow: &PaymentFlow) -> Result<Ended, sqlx::Error> {
         #[derive(Deserialize)]
-        struct Parcel {
+        struct ShipmentResponse {
             id: String,
         }
         let Some(carrier) = &flow.options.carrier else {
             return Ok(Ended::Again);
         };
-        let (key, order) = (self.step_key(Step::Ship), &self.basket.order_id);
+        let (key, order) = (
+            self.saga_step_idempotency_key(Step::Ship),
+            &self.basket.order_id,
+        );
         let asked = flow
             .gateway
             .client
@@ -171,7 +179,7 @@ impl Checkout {
         let Ok(answer) = sent else {
             return Ok(Ended::Again);
         };
-        let Ok(parcel) = answer.json::<Parcel>().await else {
+        let Ok(parcel) = answer.json::<ShipmentResponse>().await else {
             return Ok(Ended::Again);
         };
         let noted = sqlx::query(

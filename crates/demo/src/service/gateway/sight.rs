@@ -3,15 +3,19 @@
 
 use reqwest::StatusCode;
 
-use super::{Called, Charge, Gateway};
-use crate::service::records::Held;
-use payments::evidence::{Absence, Class, LookupOutcome, Mode, Observed, ObservedMoney};
+use super::{Charge, ProviderCallResult, ProviderGateway};
+use crate::service::records::LeasedIdempotencyRecord;
+use payments::evidence::{Absence, ChargeAmounts, Class, LookupOutcome, Mode, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 
-impl Gateway {
-    /// Runs every look-up for a record. If one gets no response, nothing is concluded.
-    pub(in crate::service) async fn sight(&self, record: &Held) -> LookupOutcome {
-        match self.charges(record).await {
+impl ProviderGateway {
+    /// Looks the payment up at the provider by provider id, key, reference and order. If any of these look-ups gets no
+    /// response, nothing is concluded.
+    pub(in crate::service) async fn sight(
+        &self,
+        record: &LeasedIdempotencyRecord,
+    ) -> LookupOutcome {
+        match self.find_all_charges(record).await {
             Ok(charges) if charges.is_empty() => LookupOutcome::NotFound {
                 absence: Absence::Consistent,
                 why: "searched by provider id, key, reference and order, in an up-to-date list of \
@@ -19,7 +23,7 @@ impl Gateway {
                     .to_owned(),
             },
             Ok(charges) => LookupOutcome::Found {
-                observed: charges.into_iter().map(observed).collect(),
+                observed: charges.into_iter().map(to_observed_charge).collect(),
                 unanswered: None,
                 others: Absence::Consistent,
             },
@@ -30,15 +34,22 @@ impl Gateway {
         }
     }
 
-    async fn charges(&self, record: &Held) -> Result<Vec<Charge>, String> {
-        let unanswered =
-            |called: Called| format!("the request to the provider failed: {}", called.outcome());
+    async fn find_all_charges(
+        &self,
+        record: &LeasedIdempotencyRecord,
+    ) -> Result<Vec<Charge>, String> {
+        let unanswered = |called: ProviderCallResult| {
+            format!(
+                "the request to the provider failed: {}",
+                called.outcome_label()
+            )
+        };
         let mut found: Vec<Charge> = Vec::new();
         if let Some(provider_ref) = &record.provider_ref {
-            match self.read(provider_ref).await {
+            match self.fetch_charge(provider_ref).await {
                 Ok(charge) => found.push(charge),
                 // The provider reports that it has no charge with this id.
-                Err(Called::Broken {
+                Err(ProviderCallResult::Broken {
                     http: Some(StatusCode::NOT_FOUND),
                 }) => {}
                 Err(called) => return Err(unanswered(called)),
@@ -50,7 +61,7 @@ impl Gateway {
             ("order_id", &record.order),
         ];
         for (field, value) in lists {
-            let page = self.list(field, value).await.map_err(unanswered)?;
+            let page = self.list_charges(field, value).await.map_err(unanswered)?;
             if page.has_more {
                 return Err(format!(
                     "the provider's list of charges by {field} has more than one page"
@@ -66,7 +77,7 @@ impl Gateway {
     }
 }
 
-fn observed(charge: Charge) -> Observed {
+fn to_observed_charge(charge: Charge) -> Observed {
     let class = match charge.status.as_str() {
         "succeeded" => Class::Succeeded,
         "authorised" => Class::Authorised,
@@ -83,7 +94,7 @@ fn observed(charge: Charge) -> Observed {
         provider_key: charge.idempotency_key.map(ProviderKey::new),
         class,
         raw: charge.failure_code.unwrap_or(charge.status),
-        money: ObservedMoney {
+        money: ChargeAmounts {
             amount: charge.amount,
             captured: charge.captured,
             refunded: charge.refunded,

@@ -7,38 +7,38 @@ use futures_util::FutureExt;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{JobReport, Routine};
+use super::{JobDefinition, JobRunSummary};
 use crate::LabError;
-use crate::service::flow::Flow;
-use crate::service::options::PROVIDER;
+use crate::service::flow::PaymentFlow;
+use crate::service::options::DEMO_PROVIDER_NAME;
 
-pub(super) const JOB: Routine = Routine {
+pub(super) const JOB: JobDefinition = JobDefinition {
     name: "reconcile",
     every: Duration::from_secs(5),
-    pass: |flow| pass(flow).boxed(),
+    pass: |flow| import_settlement_reports(flow).boxed(),
 };
 
-/// The timeout for fetching the provider's reports.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for fetching the provider's settlement reports.
+const SETTLEMENT_FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Deserialize)]
-struct Reports {
-    data: Vec<Report>,
+struct SettlementReportList {
+    data: Vec<FetchedSettlementReport>,
 }
 
 #[derive(Debug, Deserialize)]
-struct Report {
+struct FetchedSettlementReport {
     id: String,
     lines: Vec<Value>,
 }
 
-/// The report that was imported last.
-const LAST: &str =
+/// The query for the name of the settlement report that was imported last.
+const LAST_IMPORTED_REPORT_SQL: &str =
     "SELECT report FROM settlement_lines WHERE provider = $1 ORDER BY id DESC LIMIT 1";
 
-/// Stores a report and compares it with the payments, atomically. A charge whose payment is not
+/// The SQL that stores a settlement report and compares it with the payments, atomically. A charge whose payment is not
 /// final yet does not count as a discrepancy.
-const IMPORT: &str = "
+const IMPORT_REPORT_SQL: &str = "
     WITH line AS (
       SELECT * FROM jsonb_to_recordset($3) AS l(type text, charge text, reference text, amount bigint, currency text, at bigint)
     ), kept AS (
@@ -57,10 +57,10 @@ const IMPORT: &str = "
     INSERT INTO service_events (at, kind, what, who)
     SELECT clock_timestamp(), 'sweeper', 'settlement: ' || coalesce(string_agg(said, ', ' ORDER BY said), 'all accounted for'), $4 FROM counted";
 
-async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
+async fn import_settlement_reports(flow: &PaymentFlow) -> Result<JobRunSummary, LabError> {
     let (records, gateway) = (&flow.records, &flow.gateway);
-    let last: Option<String> = sqlx::query_scalar(LAST)
-        .bind(PROVIDER)
+    let last: Option<String> = sqlx::query_scalar(LAST_IMPORTED_REPORT_SQL)
+        .bind(DEMO_PROVIDER_NAME)
         .fetch_optional(&records.pool)
         .await?;
     let after = last.map(|report| ("after", report));
@@ -68,18 +68,18 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
         .client
         .get(format!("{}/v1/settlements", gateway.base))
         .query(after.as_slice());
-    let Reports { data } = asked
-        .timeout(REPORT_TIMEOUT)
+    let SettlementReportList { data } = asked
+        .timeout(SETTLEMENT_FETCH_TIMEOUT)
         .send()
         .await?
         .error_for_status()?
         .json()
         .await?;
-    let mut report = JobReport::default();
-    for Report { id, lines } in data {
+    let mut report = JobRunSummary::default();
+    for FetchedSettlementReport { id, lines } in data {
         report.seen += lines.len();
-        let import = sqlx::query(IMPORT)
-            .bind(PROVIDER)
+        let import = sqlx::query(IMPORT_REPORT_SQL)
+            .bind(DEMO_PROVIDER_NAME)
             .bind(id)
             .bind(Value::from(lines))
             .bind(&records.who);

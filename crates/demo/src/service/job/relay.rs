@@ -4,21 +4,21 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::{JobReport, Routine};
+use super::{JobDefinition, JobRunSummary};
 use crate::LabError;
-use crate::service::flow::Flow;
+use crate::service::flow::PaymentFlow;
 
-pub(super) const JOB: Routine = Routine {
+pub(super) const JOB: JobDefinition = JobDefinition {
     name: "relay",
     every: Duration::from_millis(500),
-    pass: |flow| pass(flow).boxed(),
+    pass: |flow| publish_outbox_events(flow).boxed(),
 };
 
-async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
+async fn publish_outbox_events(flow: &PaymentFlow) -> Result<JobRunSummary, LabError> {
     let publish = sqlx::query(
         "UPDATE outbox SET published_at = clock_timestamp() WHERE published_at IS NULL",
     );
-    Ok(JobReport::changed(
+    Ok(JobRunSummary::from_changed_row_count(
         publish.execute(&flow.records.pool).await?.rows_affected(),
     ))
 }

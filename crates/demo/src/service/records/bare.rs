@@ -1,15 +1,20 @@
 //! Rows of a payment that has no record, as flawed services write them.
 
-use super::{Held, Intent, Outcome, Records, Sql};
+use super::{
+    IncomingPayment, LeasedIdempotencyRecord, RecordRepository, SqlResult, StoredPaymentOutcome,
+};
 use crate::service::flaw::Flaw;
-use crate::service::options::PROVIDER;
+use crate::service::options::DEMO_PROVIDER_NAME;
 
-impl Records {
-    /// Returns the request with the scope whose record it will use. That is its own scope or, with
-    /// the global key flaw, the first scope that used the key.
-    pub(in crate::service) async fn placed(&self, intent: &Intent) -> Sql<Intent> {
+impl RecordRepository {
+    /// Returns the payment request with the scope whose idempotency record it will use. That is its own scope or, if
+    /// the service has the bug of ignoring scopes, the first scope that used the key.
+    pub(in crate::service) async fn placed(
+        &self,
+        intent: &IncomingPayment,
+    ) -> SqlResult<IncomingPayment> {
         let mut placed = intent.clone();
-        if self.conduct.has(Flaw::GlobalKey) {
+        if self.conduct.has_flaw(Flaw::GlobalKey) {
             let first = sqlx::query_scalar(
                 "SELECT scope FROM idempotency_keys WHERE key = $1 ORDER BY created_at, scope LIMIT 1",
             );
@@ -23,11 +28,14 @@ impl Records {
     }
 
     /// Inserts a pending payment and its provider call, without an idempotency record.
-    pub(in crate::service) async fn open_bare(&self, intent: &Intent) -> Sql<(Held, i64)> {
-        let held = intent.held(0);
+    pub(in crate::service) async fn open_bare(
+        &self,
+        intent: &IncomingPayment,
+    ) -> SqlResult<(LeasedIdempotencyRecord, i64)> {
+        let held = intent.initial_leased_record(0);
         let mut tx = self.pool.begin().await?;
         self.insert_payment(&mut tx, intent).await?;
-        self.move_payment(&mut tx, &held, "pending", None, None)
+        self.change_payment_status(&mut tx, &held, "pending", None, None)
             .await?;
         let call = self.begin_call(&mut *tx, &held, "charge").await?;
         tx.commit().await?;
@@ -35,19 +43,23 @@ impl Records {
     }
 
     /// Stores the payment's outcome and its outbox event.
-    pub(in crate::service) async fn close_bare(&self, held: &Held, outcome: &Outcome) -> Sql<()> {
+    pub(in crate::service) async fn close_bare(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        outcome: &StoredPaymentOutcome,
+    ) -> SqlResult<()> {
         let mut tx = self.pool.begin().await?;
-        self.end_payment(&mut tx, held, outcome).await?;
+        self.store_payment_outcome(&mut tx, held, outcome).await?;
         tx.commit().await
     }
 
-    /// Inserts the finished record after the charge. If several requests do so, the first one wins.
+    /// Inserts the completed idempotency record after the charge. If several requests do so, the first one wins.
     pub(in crate::service) async fn store_done(
         &self,
-        intent: &Intent,
-        outcome: &Outcome,
-    ) -> Sql<()> {
-        let provider_key = intent.provider_key();
+        intent: &IncomingPayment,
+        outcome: &StoredPaymentOutcome,
+    ) -> SqlResult<()> {
+        let provider_key = intent.provider_idempotency_key();
         sqlx::query(
             "INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, locked_by, order_id,
                                            provider, provider_key, provider_ref, response_code, response_body)
@@ -59,8 +71,8 @@ impl Records {
         .bind(&intent.fingerprint)
         .bind(&self.who)
         .bind(&intent.order)
-        .bind(PROVIDER)
-        .bind(self.conduct.provider_key(&provider_key))
+        .bind(DEMO_PROVIDER_NAME)
+        .bind(self.conduct.provider_idempotency_key(&provider_key))
         .bind(&outcome.provider_ref)
         .bind(i32::from(outcome.code.as_u16()))
         .bind(&outcome.body)

@@ -4,18 +4,17 @@ use std::time::Duration;
 
 use sqlx::Row;
 
-use super::{Guarded, Held, Records, Sql};
-use crate::service::gateway::Called;
+use super::{FencedUpdateResult, LeasedIdempotencyRecord, RecordRepository, SqlResult};
+use crate::service::gateway::ProviderCallResult;
 
 /// Why a charge was not sent. Nothing reached the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::service) enum NotSent {
     /// The lease has expired or belongs to another worker, or the retry request has expired.
     TooLate,
-    /// The key may have expired at the provider, so sending it again could charge twice.
+    /// The idempotency key may have expired at the provider, so sending it again could charge twice.
     KeyTooOld,
-    /// The provider ignores keys and has already been sent this charge, so a retry could charge
-    /// twice.
+    /// The provider ignores idempotency keys and has already been sent this charge, so a retry could charge twice.
     AskedBefore,
 }
 
@@ -34,19 +33,22 @@ impl NotSent {
     }
 }
 
-impl Records {
-    /// Stores the recovery point `provider_called` and logs the call, before the request is sent.
+impl RecordRepository {
+    /// Stores the recovery point `provider_called` and logs the provider call, before the charge request is sent.
     pub(in crate::service) async fn about_to_charge(
         &self,
-        held: &Held,
-    ) -> Sql<Result<i64, NotSent>> {
+        held: &LeasedIdempotencyRecord,
+    ) -> SqlResult<Result<i64, NotSent>> {
         let mut tx = self.pool.begin().await?;
-        let ours = held.query(
+        let ours = held.query_with_lease_params(
             "UPDATE idempotency_keys SET recovery_point = 'provider_called', updated_at = clock_timestamp()
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3
                AND least(locked_until, $4) > clock_timestamp()",
         );
-        if Guarded::by(&ours.bind(held.not_after).execute(&mut *tx).await?) == Guarded::Overtaken {
+        if FencedUpdateResult::from_rows_affected(
+            &ours.bind(held.not_after).execute(&mut *tx).await?,
+        ) == FencedUpdateResult::Overtaken
+        {
             return Ok(Err(NotSent::TooLate));
         }
         // A record that was deleted and recreated looks younger than its key, so use the earliest
@@ -64,7 +66,7 @@ impl Records {
         )
         .bind(&held.scope)
         .bind(&held.key)
-        .bind(self.key_life.map(|life| life.delta().as_seconds_f64()))
+        .bind(self.key_life.map(|life| life.to_time_delta().as_seconds_f64()))
         .fetch_one(&mut *tx)
         .await?;
         if !known {
@@ -74,7 +76,7 @@ impl Records {
                 NotSent::AskedBefore
             }));
         }
-        self.move_payment(&mut tx, held, "pending", None, None)
+        self.change_payment_status(&mut tx, held, "pending", None, None)
             .await?;
         let call = self.begin_call(&mut *tx, held, "charge").await?;
         tx.commit().await?;
@@ -84,8 +86,11 @@ impl Records {
     /// Returns the time left to send a call under the lease and the retry request, or `None` if the
     /// lease is lost. It is checked right before sending, because the worker may have been
     /// suspended since it wrote `provider_called`.
-    pub(in crate::service) async fn time_left(&self, held: &Held) -> Sql<Option<Duration>> {
-        let left = held.query(
+    pub(in crate::service) async fn time_left(
+        &self,
+        held: &LeasedIdempotencyRecord,
+    ) -> SqlResult<Option<Duration>> {
+        let left = held.query_with_lease_params(
             "SELECT extract(epoch FROM least(locked_until, $4) - clock_timestamp())::float8 FROM idempotency_keys
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3",
         );
@@ -94,12 +99,16 @@ impl Records {
         Ok(seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()))
     }
 
-    pub(in crate::service) async fn call_ended(&self, call: i64, called: &Called) -> Sql<()> {
+    pub(in crate::service) async fn call_ended(
+        &self,
+        call: i64,
+        called: &ProviderCallResult,
+    ) -> SqlResult<()> {
         self.close_call(
             call,
-            called.outcome(),
+            called.outcome_label(),
             called.http_status(),
-            called.charge(),
+            called.charge_id(),
         )
         .await
     }
@@ -110,7 +119,7 @@ impl Records {
         outcome: &str,
         http: Option<i32>,
         provider_ref: Option<&str>,
-    ) -> Sql<()> {
+    ) -> SqlResult<()> {
         let closed = sqlx::query(
             "UPDATE provider_calls SET finished_at = clock_timestamp(), outcome = $2, http_status = $3, provider_ref = $4 WHERE id = $1",
         );

@@ -5,46 +5,46 @@ use sqlx::Row;
 use sqlx::postgres::{PgConnection, PgRow};
 use sqlx::types::Json;
 
-use super::{Held, Reached, Records, Sql};
+use super::{LeasedIdempotencyRecord, Reached, RecordRepository, SqlResult};
 use payments::ids::{
     Attempt, Holder, Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId,
     Scope, Version,
 };
 use payments::money::Money;
 use payments::payment::PaymentStatus;
-use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
+use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
 use payments::time::Instant;
 
-impl Records {
-    pub(in crate::service) async fn facts(&self, id: &RecordId) -> Sql<Option<RecordDetail>> {
+impl RecordRepository {
+    pub(in crate::service) async fn facts(&self, id: &RecordId) -> SqlResult<Option<RecordDetail>> {
         let mut connection = self.pool.acquire().await?;
-        facts(&mut connection, id).await
+        read_record_detail(&mut connection, id).await
     }
 
-    /// Reads the database's clock, which times all leases, look-ups and decisions.
-    pub(in crate::service) async fn now(&self) -> Sql<Instant> {
+    /// Reads the database's clock, which times all leases, provider look-ups and recovery decisions.
+    pub(in crate::service) async fn now(&self) -> SqlResult<Instant> {
         sqlx::query_scalar("SELECT clock_timestamp()")
             .fetch_one(&self.pool)
             .await
     }
 }
 
-/// Reads the record on the given connection, which may be in a transaction.
-pub(super) async fn facts(
+/// Reads an idempotency record and its payment on the given connection, which may be in a transaction.
+pub(super) async fn read_record_detail(
     connection: &mut PgConnection,
     id: &RecordId,
-) -> Sql<Option<RecordDetail>> {
+) -> SqlResult<Option<RecordDetail>> {
     let row = sqlx::query(include_str!("facts.sql"))
         .bind(id.scope.as_str())
         .bind(id.key.as_str())
         .fetch_optional(connection)
         .await?;
-    row.as_ref().map(detail).transpose()
+    row.as_ref().map(record_detail_from_row).transpose()
 }
 
-impl Held {
-    /// Converts a record that was read without taking its lease. Returns `None` if it has no
-    /// payment or no provider key.
+impl LeasedIdempotencyRecord {
+    /// Converts an idempotency record that was read without taking its lease. Returns `None` if it has no payment or no
+    /// idempotency key for the provider.
     pub(in crate::service) fn seen(detail: &RecordDetail) -> Option<Self> {
         let record = &detail.record;
         let money = record.money.as_ref()?;
@@ -75,7 +75,7 @@ impl Held {
 
 /// One element of the column `siblings`.
 #[derive(Debug, Deserialize)]
-struct SiblingRow {
+struct OtherPaymentOfOrderRow {
     payment_id: String,
     status: String,
     amount: Option<i64>,
@@ -85,8 +85,8 @@ struct SiblingRow {
     key: String,
 }
 
-impl From<SiblingRow> for Sibling {
-    fn from(row: SiblingRow) -> Self {
+impl From<OtherPaymentOfOrderRow> for SiblingPayment {
+    fn from(row: OtherPaymentOfOrderRow) -> Self {
         Self {
             payment: PaymentId::new(row.payment_id),
             status: PaymentStatus::from(row.status.as_str()),
@@ -101,11 +101,11 @@ impl From<SiblingRow> for Sibling {
     }
 }
 
-fn detail(row: &PgRow) -> Sql<RecordDetail> {
+fn record_detail_from_row(row: &PgRow) -> SqlResult<RecordDetail> {
     let text = |column: &str| row.try_get::<Option<String>, _>(column);
     let instant = |column: &str| row.try_get::<Option<Instant>, _>(column);
     let amount: Option<i64> = row.try_get("amount")?;
-    let siblings: Json<Vec<SiblingRow>> = row.try_get("siblings")?;
+    let siblings: Json<Vec<OtherPaymentOfOrderRow>> = row.try_get("siblings")?;
     let record = Record {
         id: RecordId::new(
             row.try_get::<String, _>("scope")?,
@@ -133,13 +133,13 @@ fn detail(row: &PgRow) -> Sql<RecordDetail> {
         version: Version::new(row.try_get::<String, _>("version")?),
     };
     Ok(RecordDetail {
-        terms: payments::terms::OperationTerms::default(),
+        terms: payments::terms::PaymentMappingDetails::default(),
         record,
         fingerprint: text("fingerprint")?,
         response_code: row.try_get("response_code")?,
         provider_key: text("provider_key")?.map(ProviderKey::new),
         last_attempt_at: instant("last_attempt_at")?,
-        siblings: siblings.0.into_iter().map(Sibling::from).collect(),
+        siblings: siblings.0.into_iter().map(SiblingPayment::from).collect(),
         ref_owner: text("ref_owner")?.map(PaymentId::new),
     })
 }

@@ -4,17 +4,22 @@
 use axum::http::StatusCode;
 use sqlx::{PgConnection, Row};
 
-use super::facts::facts;
-use super::{ExistingRecord, Held, Intent, Records, Sql};
+use super::facts::read_record_detail;
+use super::{
+    ExistingIdempotencyRecord, IncomingPayment, LeasedIdempotencyRecord, RecordRepository,
+    SqlResult,
+};
 use crate::service::flaw::Flaw;
-use crate::service::options::PROVIDER;
+use crate::service::options::DEMO_PROVIDER_NAME;
 use payments::record::RecordDetail;
 
-impl Records {
-    /// Claims the key by inserting its record. If the key exists, writes nothing and returns
-    /// `None`.
-    pub(in crate::service) async fn claim(&self, intent: &Intent) -> Sql<Option<Held>> {
-        let held = intent.held(1);
+impl RecordRepository {
+    /// Claims the idempotency key by inserting its record. If the key exists, writes nothing and returns `None`.
+    pub(in crate::service) async fn claim(
+        &self,
+        intent: &IncomingPayment,
+    ) -> SqlResult<Option<LeasedIdempotencyRecord>> {
+        let held = intent.initial_leased_record(1);
         let mut tx = self.pool.begin().await?;
         let won = sqlx::query(
             "INSERT INTO idempotency_keys (scope, key, fingerprint, status, locked_until, locked_by, order_id, provider, provider_key)
@@ -27,15 +32,15 @@ impl Records {
         .bind(self.lease_seconds)
         .bind(&self.who)
         .bind(&intent.order)
-        .bind(PROVIDER)
-        .bind(self.conduct.provider_key(&held.provider_key))
+        .bind(DEMO_PROVIDER_NAME)
+        .bind(self.conduct.provider_idempotency_key(&held.provider_key))
         .execute(&mut *tx)
         .await?;
         if won.rows_affected() == 0 {
             return Ok(None);
         }
         self.insert_payment(&mut tx, intent).await?;
-        self.begin_attempt(&mut tx, &held).await?;
+        self.log_payment_attempt_start(&mut tx, &held).await?;
         tx.commit().await?;
         Ok(Some(held))
     }
@@ -44,7 +49,7 @@ impl Records {
         &self,
         scope: &str,
         key: &str,
-    ) -> Sql<Option<ExistingRecord>> {
+    ) -> SqlResult<Option<ExistingIdempotencyRecord>> {
         let row = sqlx::query(
             "SELECT k.fingerprint, k.status, k.response_code, k.response_body, k.attempt, p.id AS payment,
                     ceil(extract(epoch FROM k.locked_until - clock_timestamp()))::int8 AS lease_left
@@ -60,7 +65,7 @@ impl Records {
             .and_then(|code| StatusCode::from_u16(code).ok());
         let done = row.try_get::<String, _>("status")? == "done";
         let left: i64 = row.try_get("lease_left")?;
-        Ok(Some(ExistingRecord {
+        Ok(Some(ExistingIdempotencyRecord {
             fingerprint: row.try_get("fingerprint")?,
             done: code.zip(row.try_get("response_body")?).filter(|_| done),
             lease_left: u64::try_from(left).ok().filter(|left| *left > 0),
@@ -69,26 +74,31 @@ impl Records {
         }))
     }
 
-    /// Takes over an expired lease if the attempt is still `seen_attempt`, so only one worker can
+    /// Takes over an expired lease if the record's attempt counter is still `seen_attempt`, so only one worker can
     /// succeed.
     pub(in crate::service) async fn take(
         &self,
         scope: &str,
         key: &str,
         seen_attempt: i32,
-    ) -> Sql<Option<Held>> {
-        if self.conduct.has(Flaw::NoLease) {
+    ) -> SqlResult<Option<LeasedIdempotencyRecord>> {
+        if self.conduct.has_flaw(Flaw::NoLease) {
             return Ok(None);
         }
         let mut tx = self.pool.begin().await?;
-        let held = self.take_in(&mut tx, scope, key, seen_attempt).await?;
+        let held = self
+            .take_over_lease_in_tx(&mut tx, scope, key, seen_attempt)
+            .await?;
         tx.commit().await?;
         Ok(held)
     }
 
-    /// Takes over an expired lease only if the record is unchanged since it was read for a
-    /// decision.
-    pub(in crate::service) async fn take_as_seen(&self, seen: &RecordDetail) -> Sql<Option<Held>> {
+    /// Takes over an expired lease only if the idempotency record is unchanged since it was read to decide the recovery
+    /// step.
+    pub(in crate::service) async fn take_as_seen(
+        &self,
+        seen: &RecordDetail,
+    ) -> SqlResult<Option<LeasedIdempotencyRecord>> {
         let id = &seen.record.id;
         let (scope, key) = (id.scope.as_str(), id.key.as_str());
         let Some(attempt) = seen
@@ -103,25 +113,27 @@ impl Records {
         let lock =
             sqlx::query("SELECT 1 FROM idempotency_keys WHERE scope = $1 AND key = $2 FOR UPDATE");
         lock.bind(scope).bind(key).fetch_optional(&mut *tx).await?;
-        let same = facts(&mut tx, id)
+        let same = read_record_detail(&mut tx, id)
             .await?
             .is_some_and(|now| now.record.version == seen.record.version);
         if !same {
             return Ok(None);
         }
-        let held = self.take_in(&mut tx, scope, key, attempt).await?;
+        let held = self
+            .take_over_lease_in_tx(&mut tx, scope, key, attempt)
+            .await?;
         tx.commit().await?;
         Ok(held)
     }
 
-    pub(super) async fn take_in(
+    pub(super) async fn take_over_lease_in_tx(
         &self,
         tx: &mut PgConnection,
         scope: &str,
         key: &str,
         seen_attempt: i32,
-    ) -> Sql<Option<Held>> {
-        let taken: Option<Held> = sqlx::query_as(
+    ) -> SqlResult<Option<LeasedIdempotencyRecord>> {
+        let taken: Option<LeasedIdempotencyRecord> = sqlx::query_as(
             "UPDATE idempotency_keys k
              SET locked_until = clock_timestamp() + make_interval(secs => $4), locked_by = $5, attempt = k.attempt + 1, updated_at = clock_timestamp()
              FROM payments p
@@ -138,25 +150,32 @@ impl Records {
         .fetch_optional(&mut *tx)
         .await?;
         if let Some(held) = &taken {
-            self.begin_attempt(tx, held).await?;
+            self.log_payment_attempt_start(tx, held).await?;
         }
         Ok(taken)
     }
 
     /// Releases an unused lease. The attempt counter is not decremented.
-    pub(in crate::service) async fn release_lease(&self, held: &Held, why: &str) -> Sql<()> {
+    pub(in crate::service) async fn release_lease(
+        &self,
+        held: &LeasedIdempotencyRecord,
+        why: &str,
+    ) -> SqlResult<()> {
         let mut tx = self.pool.begin().await?;
-        let given = held.query(
+        let given = held.query_with_lease_params(
             "UPDATE idempotency_keys SET locked_until = least(locked_until, clock_timestamp()), updated_at = clock_timestamp()
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3",
         );
         given.execute(&mut *tx).await?;
-        self.end_attempt(&mut tx, held, why).await?;
+        self.log_payment_attempt_end(&mut tx, held, why).await?;
         tx.commit().await
     }
 
     /// Whether another payment of the order already succeeded.
-    pub(in crate::service) async fn order_is_paid(&self, held: &Held) -> Sql<bool> {
+    pub(in crate::service) async fn order_is_paid(
+        &self,
+        held: &LeasedIdempotencyRecord,
+    ) -> SqlResult<bool> {
         let paid = sqlx::query_scalar(
             "SELECT EXISTS (SELECT 1 FROM payments WHERE order_id = $1 AND id <> $2 AND status = 'succeeded')",
         );
@@ -169,14 +188,14 @@ impl Records {
     /// Finds another payment that already has this charge. A charge may belong to only one payment.
     pub(in crate::service) async fn owner_of(
         &self,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         provider_ref: &str,
-    ) -> Sql<Option<String>> {
+    ) -> SqlResult<Option<String>> {
         let owner = sqlx::query_scalar(
             "SELECT id FROM payments WHERE provider = $1 AND provider_ref = $2 AND id <> $3 LIMIT 1",
         );
         owner
-            .bind(PROVIDER)
+            .bind(DEMO_PROVIDER_NAME)
             .bind(provider_ref)
             .bind(&held.payment)
             .fetch_optional(&self.pool)

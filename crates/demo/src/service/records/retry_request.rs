@@ -5,24 +5,25 @@
 use serde_json::Value;
 use sqlx::Row;
 
-use super::facts::facts;
-use super::{Held, Records, Sql};
+use super::facts::read_record_detail;
+use super::{LeasedIdempotencyRecord, RecordRepository, SqlResult};
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::record::RecordDetail;
 use payments::time::Instant;
 
-/// An operator's request to retry a record.
+/// An operator's request that the service retry a payment.
 #[derive(Debug, Clone, sqlx::FromRow)]
 pub(in crate::service) struct RetryRequest {
-    /// Its row in `unstuck.decision`.
+    /// The id of the request's row in `unstuck.decision`.
     pub(in crate::service) id: i64,
     scope: String,
     key: String,
-    /// The record's attempt when the retry was requested. Claiming the request increments it.
+    /// The attempt counter of the idempotency record when the retry was requested. Claiming the retry request
+    /// increments it.
     pub(in crate::service) attempt: i64,
     pub(in crate::service) not_after: Instant,
-    /// The worker that claimed the request, or `None` while it is unclaimed.
+    /// The worker that claimed the retry request, or `None` while it is unclaimed.
     pub(in crate::service) worker: Option<String>,
 }
 
@@ -35,12 +36,12 @@ impl RetryRequest {
 /// The result of claiming a retry request.
 #[derive(Debug)]
 pub(in crate::service) enum Take {
-    /// The request was claimed. This holds the record as it was before the claim, and the new
+    /// The retry request was claimed. The value holds the idempotency record as it was before the claim, and the new
     /// lease.
-    Taken(Box<(RecordDetail, Held)>),
-    /// Another worker holds the record or the log. The request still waits.
+    Taken(Box<(RecordDetail, LeasedIdempotencyRecord)>),
+    /// Another worker has locked the idempotency record or the audit log, so the retry request keeps waiting.
     Later,
-    /// The request can never be claimed, and why.
+    /// The retry request can never be claimed. The value is the reason.
     Refused(String),
 }
 
@@ -60,9 +61,9 @@ impl Ending {
     }
 }
 
-impl Records {
+impl RecordRepository {
     /// Whether schema `unstuck` is installed and this database user may serve retry requests.
-    pub(in crate::service) async fn may_serve(&self) -> Sql<bool> {
+    pub(in crate::service) async fn may_serve(&self) -> SqlResult<bool> {
         sqlx::query_scalar(
             "SELECT coalesce((SELECT has_schema_privilege(n.oid, 'USAGE') AND has_function_privilege(p.oid, 'EXECUTE')
                FROM pg_namespace n JOIN pg_proc p ON p.pronamespace = n.oid
@@ -73,21 +74,21 @@ impl Records {
     }
 
     /// Lists the unclaimed retry requests, oldest first.
-    pub(in crate::service) async fn waiting(&self) -> Sql<Vec<RetryRequest>> {
+    pub(in crate::service) async fn waiting(&self) -> SqlResult<Vec<RetryRequest>> {
         let waiting = "SELECT id, scope, key, attempt, NULL::text AS worker, not_after FROM unstuck.recoverer_waiting()";
         sqlx::query_as(waiting).fetch_all(&self.pool).await
     }
 
     /// Lists the retry requests that this login claimed but did not close, because the worker was
     /// killed or a response was lost.
-    pub(in crate::service) async fn unfinished(&self) -> Sql<Vec<RetryRequest>> {
+    pub(in crate::service) async fn unfinished(&self) -> SqlResult<Vec<RetryRequest>> {
         let unfinished =
             "SELECT id, scope, key, attempt, worker, not_after FROM unstuck.recoverer_unfinished()";
         sqlx::query_as(unfinished).fetch_all(&self.pool).await
     }
 
-    /// Returns the results of the look-ups that a retry request is based on.
-    pub(in crate::service) async fn looked_up(&self, id: i64) -> Sql<Vec<Evidence>> {
+    /// Returns the results of the provider look-ups that a retry request is based on.
+    pub(in crate::service) async fn looked_up(&self, id: i64) -> SqlResult<Vec<Evidence>> {
         let rows = sqlx::query(
             "SELECT id, operator, provider, started_at, outcome, definitive, observed FROM unstuck.recoverer_evidence($1)",
         );
@@ -95,12 +96,15 @@ impl Records {
             .fetch_all(&self.pool)
             .await?
             .iter()
-            .map(evidence)
+            .map(look_up_result_from_row)
             .collect()
     }
 
     /// Claims a retry request and takes the lease of its attempt, in one transaction.
-    pub(in crate::service) async fn claim_retry_request(&self, wanted: &RetryRequest) -> Sql<Take> {
+    pub(in crate::service) async fn claim_retry_request(
+        &self,
+        wanted: &RetryRequest,
+    ) -> SqlResult<Take> {
         let mut tx = self.pool.begin().await?;
         let (outcome, why): (String, Option<String>) =
             sqlx::query_as("SELECT outcome, why FROM unstuck.recoverer_take($1, $2)")
@@ -117,10 +121,10 @@ impl Records {
             });
         }
         // The function has locked the record and its payments. Read them before taking the lease.
-        let before = facts(&mut tx, &wanted.record()).await?;
+        let before = read_record_detail(&mut tx, &wanted.record()).await?;
         let held = match i32::try_from(wanted.attempt) {
             Ok(attempt) => {
-                self.take_in(&mut tx, &wanted.scope, &wanted.key, attempt)
+                self.take_over_lease_in_tx(&mut tx, &wanted.scope, &wanted.key, attempt)
                     .await?
             }
             Err(_) => None,
@@ -140,7 +144,7 @@ impl Records {
         ended: &RetryRequest,
         how: Ending,
         detail: &str,
-    ) -> Sql<String> {
+    ) -> SqlResult<String> {
         sqlx::query_scalar("SELECT outcome FROM unstuck.recoverer_close($1, $2, $3, $4)")
             .bind(ended.id)
             .bind(ended.worker.as_ref().unwrap_or(&self.who))
@@ -151,7 +155,7 @@ impl Records {
     }
 }
 
-fn evidence(row: &sqlx::postgres::PgRow) -> Sql<Evidence> {
+fn look_up_result_from_row(row: &sqlx::postgres::PgRow) -> SqlResult<Evidence> {
     let outcome: String = row.try_get("outcome")?;
     let definitive: bool = row.try_get("definitive")?;
     let observed: Value = row.try_get("observed")?;

@@ -4,11 +4,17 @@ use std::time::Duration;
 
 use sqlx::{PgConnection, PgExecutor};
 
-use super::{Held, Intent, Outcome, Records, Sql};
-use crate::service::options::PROVIDER;
+use super::{
+    IncomingPayment, LeasedIdempotencyRecord, RecordRepository, SqlResult, StoredPaymentOutcome,
+};
+use crate::service::options::DEMO_PROVIDER_NAME;
 
-impl Records {
-    pub(super) async fn insert_payment(&self, tx: &mut PgConnection, intent: &Intent) -> Sql<()> {
+impl RecordRepository {
+    pub(super) async fn insert_payment(
+        &self,
+        tx: &mut PgConnection,
+        intent: &IncomingPayment,
+    ) -> SqlResult<()> {
         sqlx::query(
             "WITH made AS (
                INSERT INTO payments (id, order_id, scope, key, customer_id, provider, status, amount, currency)
@@ -21,7 +27,7 @@ impl Records {
         .bind(&intent.scope)
         .bind(&intent.key)
         .bind(&intent.customer)
-        .bind(PROVIDER)
+        .bind(DEMO_PROVIDER_NAME)
         .bind(intent.amount)
         .bind(&intent.currency)
         .bind(&self.who)
@@ -32,14 +38,14 @@ impl Records {
 
     /// Changes a payment's status and logs the transition, unless it already has that status. Only
     /// a `created` payment can become `pending`.
-    pub(super) async fn move_payment(
+    pub(super) async fn change_payment_status(
         &self,
         tx: &mut PgConnection,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         to: &str,
         reason: Option<&str>,
         provider_ref: Option<&str>,
-    ) -> Sql<()> {
+    ) -> SqlResult<()> {
         sqlx::query(
             "WITH old AS (
                SELECT id, status FROM payments WHERE id = $1 AND status <> $2 AND ($2 <> 'pending' OR status = 'created') FOR UPDATE
@@ -62,20 +68,20 @@ impl Records {
     }
 
     /// Stores the payment's outcome and its outbox event.
-    pub(super) async fn end_payment(
+    pub(super) async fn store_payment_outcome(
         &self,
         tx: &mut PgConnection,
-        held: &Held,
-        outcome: &Outcome,
-    ) -> Sql<()> {
-        let Outcome {
+        held: &LeasedIdempotencyRecord,
+        outcome: &StoredPaymentOutcome,
+    ) -> SqlResult<()> {
+        let StoredPaymentOutcome {
             status,
             reason,
             provider_ref,
             body,
             ..
         } = outcome;
-        self.move_payment(tx, held, status, reason.as_deref(), provider_ref.as_deref())
+        self.change_payment_status(tx, held, status, reason.as_deref(), provider_ref.as_deref())
             .await?;
         let event = sqlx::query(
             "INSERT INTO outbox (payment_id, type, payload) VALUES ($1, 'payment.' || $2, $3)",
@@ -89,8 +95,12 @@ impl Records {
         Ok(())
     }
 
-    pub(super) async fn begin_attempt(&self, tx: &mut PgConnection, held: &Held) -> Sql<()> {
-        let begun = held.query(
+    pub(super) async fn log_payment_attempt_start(
+        &self,
+        tx: &mut PgConnection,
+        held: &LeasedIdempotencyRecord,
+    ) -> SqlResult<()> {
+        let begun = held.query_with_lease_params(
             "INSERT INTO payment_attempts (scope, key, attempt, worker, lease_until)
              VALUES ($1, $2, $3, $4, clock_timestamp() + make_interval(secs => $5))",
         );
@@ -102,13 +112,13 @@ impl Records {
         Ok(())
     }
 
-    pub(super) async fn end_attempt(
+    pub(super) async fn log_payment_attempt_end(
         &self,
         tx: &mut PgConnection,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         outcome: &str,
-    ) -> Sql<()> {
-        let ended = held.query(
+    ) -> SqlResult<()> {
+        let ended = held.query_with_lease_params(
             "UPDATE payment_attempts SET finished_at = clock_timestamp(), outcome = $4 WHERE scope = $1 AND key = $2 AND attempt = $3",
         );
         ended.bind(outcome).execute(tx).await?;
@@ -119,9 +129,9 @@ impl Records {
     pub(in crate::service) async fn begin_call(
         &self,
         tx: impl PgExecutor<'_>,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         purpose: &str,
-    ) -> Sql<i64> {
+    ) -> SqlResult<i64> {
         sqlx::query_scalar(
             "INSERT INTO provider_calls (at, scope, key, payment_id, provider, purpose, provider_key, timeout_ms, pod)
              VALUES (clock_timestamp(), $1, $2, $3, $4, $5, $6, $7, $8) RETURNING id",
@@ -129,9 +139,9 @@ impl Records {
         .bind(&held.scope)
         .bind(&held.key)
         .bind(&held.payment)
-        .bind(PROVIDER)
+        .bind(DEMO_PROVIDER_NAME)
         .bind(purpose)
-        .bind(self.conduct.provider_key(&held.provider_key))
+        .bind(self.conduct.provider_idempotency_key(&held.provider_key))
         .bind(self.timeout_ms)
         .bind(&self.who)
         .fetch_one(tx)
@@ -145,7 +155,7 @@ impl Records {
         what: &str,
         who: &str,
         next: Option<Duration>,
-    ) -> Sql<()> {
+    ) -> SqlResult<()> {
         let noted = sqlx::query(
             "INSERT INTO service_events (at, kind, what, who, next_at)
              VALUES (clock_timestamp(), $1, $2, $3, clock_timestamp() + make_interval(secs => $4))",

@@ -3,10 +3,10 @@
 //! An assignment, or turn, is not a lease. It decides who looks a record up, not who may change it.
 //! It stays with one task, because a look-up is proof only together with an earlier one.
 
-use super::{Records, Sql};
+use super::{RecordRepository, SqlResult};
 use payments::ids::RecordId;
 
-/// Which sweeper handles which record.
+/// The SQL that creates the table that assigns each expired idempotency record to one recovery task.
 pub(in crate::service) const TABLES: &str = "
 CREATE TABLE sweep_turns (
   scope   text        NOT NULL,
@@ -16,15 +16,18 @@ CREATE TABLE sweep_turns (
   PRIMARY KEY (scope, key)
 );";
 
-/// The seconds after which an assignment expires unless it is renewed.
-const TURN: f64 = 30.0;
-/// The most records that one task claims in a round, so that the work is shared.
-const AT_ONCE: i64 = 10;
+/// The seconds after which the assignment of an idempotency record to a recovery task expires, unless it is renewed.
+const RECOVERY_ASSIGNMENT_TTL_SECONDS: f64 = 30.0;
+/// The maximum number of idempotency records that one recovery task claims in one pass, so that the work is shared.
+const MAX_RECORDS_CLAIMED_PER_PASS: i64 = 10;
 
-impl Records {
-    /// Claims unassigned expired records, and returns all records assigned to `recovery_worker`, oldest
-    /// first.
-    pub(in crate::service) async fn turns(&self, recovery_worker: &str) -> Sql<Vec<RecordId>> {
+impl RecordRepository {
+    /// Claims unassigned idempotency records whose lease has expired, and returns all records assigned to
+    /// `recovery_worker`, oldest first.
+    pub(in crate::service) async fn turns(
+        &self,
+        recovery_worker: &str,
+    ) -> SqlResult<Vec<RecordId>> {
         let mut tx = self.pool.begin().await?;
         // SKIP LOCKED skips records that another task is claiming or that a client or an operator
         // is changing.
@@ -39,8 +42,8 @@ impl Records {
              WHERE sweep_turns.until < clock_timestamp()",
         )
         .bind(recovery_worker)
-        .bind(TURN)
-        .bind(AT_ONCE)
+        .bind(RECOVERY_ASSIGNMENT_TTL_SECONDS)
+        .bind(MAX_RECORDS_CLAIMED_PER_PASS)
         .execute(&mut *tx)
         .await?;
         let found: Vec<(String, String)> = sqlx::query_as(
@@ -53,7 +56,7 @@ impl Records {
              SELECT scope, key FROM mine ORDER BY created_at, scope, key",
         )
         .bind(recovery_worker)
-        .bind(TURN)
+        .bind(RECOVERY_ASSIGNMENT_TTL_SECONDS)
         .fetch_all(&mut *tx)
         .await?;
         tx.commit().await?;

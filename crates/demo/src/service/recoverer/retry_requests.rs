@@ -10,68 +10,81 @@ use std::time::Duration;
 
 use sqlx::postgres::PgListener;
 
-use super::{Deed, Memory, Recovered, Worker, left};
-use crate::service::records::{Ending, Held, RetryRequest, Take};
-use crate::service::stall::StallPoint;
+use super::{
+    PaymentRecoveryProgress, RecoveryAttemptResult, RecoveryWorker, RecoveryWorkerAction,
+    explain_skipped_recovery,
+};
+use crate::service::records::{Ending, LeasedIdempotencyRecord, RetryRequest, Take};
+use crate::service::stall::InjectedHangPoint;
 use payments::recovery::{Decision, Step};
 
-/// The channel on which retry requests are announced.
-const CHANNEL: &str = "unstuck_resume";
+/// The PostgreSQL notification channel on which operators' retry requests are announced.
+const RETRY_NOTIFY_CHANNEL: &str = "unstuck_resume";
 /// The interval for polling retry requests, because a notification is lost if its connection
 /// breaks.
-const EVERY: Duration = Duration::from_secs(2);
+const RETRY_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-impl Worker {
+impl RecoveryWorker {
     /// Serves retry requests until the task is stopped.
     pub(in crate::service) async fn serve_retry_requests(self) {
         let mut known = HashMap::new();
         loop {
-            if let Err(error) = self.listen(&mut known).await {
+            if let Err(error) = self.listen_for_retry_requests(&mut known).await {
                 tracing::debug!(%error, "the recoverer could not handle retry requests");
             }
-            tokio::time::sleep(EVERY).await;
+            tokio::time::sleep(RETRY_POLL_INTERVAL).await;
         }
     }
 
-    async fn listen(&self, known: &mut HashMap<i64, Memory>) -> Result<(), sqlx::Error> {
+    async fn listen_for_retry_requests(
+        &self,
+        known: &mut HashMap<i64, PaymentRecoveryProgress>,
+    ) -> Result<(), sqlx::Error> {
         if !self.flow.records.may_serve().await? {
             return Ok(());
         }
         let mut listener = PgListener::connect_with(&self.flow.records.pool).await?;
-        listener.listen(CHANNEL).await?;
+        listener.listen(RETRY_NOTIFY_CHANNEL).await?;
         loop {
-            self.serve_all(known).await?;
-            if let Ok(received) = tokio::time::timeout(EVERY, listener.recv()).await {
+            self.serve_open_retry_requests(known).await?;
+            if let Ok(received) = tokio::time::timeout(RETRY_POLL_INTERVAL, listener.recv()).await {
                 received?;
             }
         }
     }
 
-    async fn serve_all(&self, known: &mut HashMap<i64, Memory>) -> Result<(), sqlx::Error> {
+    async fn serve_open_retry_requests(
+        &self,
+        known: &mut HashMap<i64, PaymentRecoveryProgress>,
+    ) -> Result<(), sqlx::Error> {
         let unfinished = self.flow.records.unfinished().await?;
         known.retain(|id, _| unfinished.iter().any(|asked| asked.id == *id));
         for asked in &unfinished {
             let ended = self
-                .follow_up(asked, known.entry(asked.id).or_default())
+                .follow_up_claimed_retry_request(asked, known.entry(asked.id).or_default())
                 .await;
-            skipped(asked, ended);
+            log_retry_request_error(asked, ended);
         }
         for asked in &self.flow.records.waiting().await? {
-            let ended = self.serve(asked).await;
-            skipped(asked, ended);
+            let ended = self.serve_retry_request(asked).await;
+            log_retry_request_error(asked, ended);
         }
         Ok(())
     }
 
-    async fn serve(&self, asked: &RetryRequest) -> Result<(), sqlx::Error> {
+    async fn serve_retry_request(&self, asked: &RetryRequest) -> Result<(), sqlx::Error> {
         let records = &self.flow.records;
         let (before, held) = match records.claim_retry_request(asked).await? {
             Take::Taken(taken) => *taken,
             Take::Later => return Ok(()),
-            Take::Refused(why) => return self.end(asked, Ending::Refused, &why).await,
+            Take::Refused(why) => {
+                return self
+                    .close_and_log_retry_request(asked, Ending::Refused, &why)
+                    .await;
+            }
         };
         let id = asked.record();
-        self.note(&format!(
+        self.log_service_event(&format!(
             "claimed retry request {}: {} {}",
             asked.id, id.scope, id.key
         ))
@@ -79,73 +92,88 @@ impl Worker {
         self.flow
             .options
             .stalls
-            .pass(&held.order, StallPoint::BeforeLookUp)
+            .hang_if_requested(&held.order, InjectedHangPoint::BeforeLookUp)
             .await;
         // Decide from the operators' look-ups and a new one, using the record as it was before the
         // lease.
         let mut evidence = records.looked_up(asked.id).await?;
-        evidence.push(self.look_up(&held).await?);
-        let decision = self.decide(&before, &evidence).await?;
-        self.go(asked, &held, &decision).await
+        evidence.push(self.look_up_at_provider(&held).await?);
+        let decision = self.decide_recovery_step(&before, &evidence).await?;
+        self.execute_retry_decision(asked, &held, &decision).await
     }
 
-    /// Carries out the decision on a leased record, and closes the retry request if it has an
+    /// Carries out the recovery decision on a leased idempotency record, and closes the retry request if it has an
     /// outcome.
-    async fn go(
+    async fn execute_retry_decision(
         &self,
         asked: &RetryRequest,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         decision: &Decision,
     ) -> Result<(), sqlx::Error> {
-        let Some(deed) = Deed::from_step(&decision.step) else {
-            return self.refuse(asked, held, &left(decision)).await;
+        let Some(deed) = RecoveryWorkerAction::from_recovery_step(&decision.step) else {
+            return self
+                .refuse_retry_request(asked, held, &explain_skipped_recovery(decision))
+                .await;
         };
-        match self.carry_out(held, &deed).await? {
-            Err(not_sent) => self.refuse(asked, held, not_sent.why()).await,
-            Ok(answer) => match Recovered::by(&answer) {
-                Recovered::Finished => {
+        match self.perform_recovery_action(held, &deed).await? {
+            Err(not_sent) => self.refuse_retry_request(asked, held, not_sent.why()).await,
+            Ok(answer) => match RecoveryAttemptResult::from_response(&answer) {
+                RecoveryAttemptResult::Finished => {
                     let how = match &deed {
-                        Deed::Adopt(charge) => {
+                        RecoveryWorkerAction::Adopt(charge) => {
                             format!(
                                 "found the existing charge {} and charged nothing",
                                 charge.provider_ref
                             )
                         }
-                        Deed::Fail(_, reason) => {
+                        RecoveryWorkerAction::Fail(_, reason) => {
                             format!(
                                 "the provider had declined the charge ({reason}), so the \
                              recoverer charged nothing"
                             )
                         }
-                        Deed::Charge => "sent one charge with the same key".to_owned(),
+                        RecoveryWorkerAction::Charge => {
+                            "sent one charge with the same key".to_owned()
+                        }
                     };
-                    let ending = self.ending(&asked.record()).await?.unwrap_or_default();
-                    self.end(asked, Ending::Finished, &format!("{how}: {ending}"))
-                        .await
+                    let ending = self
+                        .describe_final_outcome(&asked.record())
+                        .await?
+                        .unwrap_or_default();
+                    self.close_and_log_retry_request(
+                        asked,
+                        Ending::Finished,
+                        &format!("{how}: {ending}"),
+                    )
+                    .await
                 }
                 // The request stays open, and is followed up when the lease expires.
-                Recovered::Left(_) | Recovered::Unknown => Ok(()),
+                RecoveryAttemptResult::Left(_) | RecoveryAttemptResult::Unknown => Ok(()),
             },
         }
     }
 
-    /// Follows up a claimed request that is still open because its worker died or its call got no
+    /// Follows up a claimed retry request that is still open because its worker died or its provider call got no
     /// response.
-    async fn follow_up(
+    async fn follow_up_claimed_retry_request(
         &self,
         asked: &RetryRequest,
-        memory: &mut Memory,
+        memory: &mut PaymentRecoveryProgress,
     ) -> Result<(), sqlx::Error> {
         let records = &self.flow.records;
-        if let Some(ending) = self.ending(&asked.record()).await? {
+        if let Some(ending) = self.describe_final_outcome(&asked.record()).await? {
             return self
-                .end(asked, Ending::Finished, &format!("found it done: {ending}"))
+                .close_and_log_retry_request(
+                    asked,
+                    Ending::Finished,
+                    &format!("found it done: {ending}"),
+                )
                 .await;
         }
         let now = records.now().await?;
         let Some(before) = records.facts(&asked.record()).await? else {
             return self
-                .end(
+                .close_and_log_retry_request(
                     asked,
                     Ending::Refused,
                     "the idempotency record no longer exists",
@@ -155,16 +183,18 @@ impl Worker {
         if before.record.lease.is_live(now) || memory.again.is_some_and(|again| again > now) {
             return Ok(());
         }
-        let Some(seen) = Held::seen(&before) else {
+        let Some(seen) = LeasedIdempotencyRecord::seen(&before) else {
             return self
-                .end(
+                .close_and_log_retry_request(
                     asked,
                     Ending::Refused,
                     "the record has no payment or no provider key",
                 )
                 .await;
         };
-        let decision = self.judge(&before, &seen, memory).await?;
+        let decision = self
+            .look_up_and_choose_recovery_step(&before, &seen, memory)
+            .await?;
         // The approval covers a charge only if no other worker has taken the record since the
         // request was claimed.
         let same = before
@@ -173,7 +203,7 @@ impl Worker {
             .is_some_and(|attempt| attempt.0 == asked.attempt.saturating_add(1));
         match &decision.step {
             Step::LetRetry if now >= asked.not_after || !same => {
-                self.end(
+                self.close_and_log_retry_request(
                     asked,
                     Ending::Refused,
                     "nothing was charged, and the retry request is no longer valid. Request \
@@ -186,7 +216,7 @@ impl Worker {
                     return Ok(());
                 };
                 held.not_after = Some(asked.not_after);
-                self.go(asked, &held, &decision).await
+                self.execute_retry_decision(asked, &held, &decision).await
             }
             Step::Wait { .. } | Step::LookUpFirst { .. } | Step::NothingToDo
                 if now < asked.not_after =>
@@ -198,23 +228,30 @@ impl Worker {
             | Step::NothingToDo
             | Step::Refuse(_)
             | Step::FinishAsReversed { .. }
-            | Step::FinishAsNotCharged => self.end(asked, Ending::Refused, &left(&decision)).await,
+            | Step::FinishAsNotCharged => {
+                self.close_and_log_retry_request(
+                    asked,
+                    Ending::Refused,
+                    &explain_skipped_recovery(&decision),
+                )
+                .await
+            }
         }
     }
 
-    /// Refuses the request and releases the lease, so that an operator need not wait for it to
-    /// expire.
-    async fn refuse(
+    /// Refuses the retry request and releases the lease, so that an operator need not wait for the lease to expire.
+    async fn refuse_retry_request(
         &self,
         asked: &RetryRequest,
-        held: &Held,
+        held: &LeasedIdempotencyRecord,
         why: &str,
     ) -> Result<(), sqlx::Error> {
         self.flow.records.release_lease(held, why).await?;
-        self.end(asked, Ending::Refused, why).await
+        self.close_and_log_retry_request(asked, Ending::Refused, why)
+            .await
     }
 
-    async fn end(
+    async fn close_and_log_retry_request(
         &self,
         asked: &RetryRequest,
         how: Ending,
@@ -231,7 +268,7 @@ impl Worker {
         {
             return Ok(());
         }
-        self.note(&format!(
+        self.log_service_event(&format!(
             "retry request {} {}: {detail}",
             asked.id,
             how.as_str()
@@ -240,8 +277,8 @@ impl Worker {
     }
 }
 
-/// Logs the error of one request so that the others can proceed. The next round tries it again.
-fn skipped(asked: &RetryRequest, ended: Result<(), sqlx::Error>) {
+/// Logs the error of one retry request so that the others can proceed. The next poll tries the request again.
+fn log_retry_request_error(asked: &RetryRequest, ended: Result<(), sqlx::Error>) {
     if let Err(error) = ended {
         tracing::debug!(%error, retry_request = asked.id, "a retry request could not be handled");
     }

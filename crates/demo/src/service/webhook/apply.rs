@@ -6,41 +6,42 @@
 
 use axum::http::StatusCode;
 
-use super::Event;
-use crate::service::flow::Flow;
-use crate::service::gateway::{Called, judge};
-use crate::service::options::PROVIDER;
+use super::IncomingWebhookEvent;
+use crate::service::flow::PaymentFlow;
+use crate::service::gateway::{ProviderCallResult, classify_charge};
+use crate::service::options::DEMO_PROVIDER_NAME;
 
-/// The result of applying an event.
+/// The result of applying a webhook event to a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::service) enum Applied {
-    /// The payment is final now.
+    /// The webhook event gave the payment its final status.
     Changed,
-    /// The database already agrees, or the event is not final.
+    /// Nothing was changed, because the database already agrees with the webhook event, or the event's status is not
+    /// final.
     Nothing,
-    /// The event has to wait, or needs an operator. The value is the reason.
+    /// The webhook event has to wait, or needs an operator. The value is the reason.
     Kept(&'static str),
 }
 
-/// The payment that a charge is about, and its record.
+/// The payment that a webhook's charge belongs to, with the state of its idempotency record.
 #[derive(Debug, Clone, sqlx::FromRow)]
-struct Ours {
+struct PaymentMatchingWebhook {
     scope: String,
     key: String,
     status: String,
     provider_ref: Option<String>,
     amount: i64,
     currency: String,
-    /// The attempt of a record that is not done.
+    /// The attempt number of the idempotency record, or `None` if the record is done or missing.
     attempt: Option<i32>,
-    /// Whether somebody has the lease.
+    /// Whether a worker or an operator holds the lease on the idempotency record.
     held: bool,
 }
 
-impl Ours {
-    /// Checks an event that reports the status `wanted`. Returns `None` if it may finish the
-    /// payment.
-    fn judge(&self, event: &Event, wanted: &str) -> Option<Applied> {
+impl PaymentMatchingWebhook {
+    /// Returns why a webhook event that reports the status `wanted` is skipped, or `None` if it may give the payment
+    /// that final status.
+    fn reason_to_skip_event(&self, event: &IncomingWebhookEvent, wanted: &str) -> Option<Applied> {
         let charge = &event.data.object;
         let refunded = charge.refunded > Some(0) || event.kind == "charge.refunded";
         let is_final = ["succeeded", "failed"].contains(&self.status.as_str());
@@ -69,23 +70,29 @@ impl Ours {
     }
 }
 
-impl Flow {
-    /// Applies an event (`charge.succeeded` …) if it may be applied now.
-    pub(in crate::service) async fn apply(&self, event: &Event) -> Result<Applied, sqlx::Error> {
-        let called = judge(event.data.object.clone(), StatusCode::OK);
+impl PaymentFlow {
+    /// Applies a webhook event, such as `charge.succeeded`, to its payment if that is allowed now.
+    pub(in crate::service) async fn apply(
+        &self,
+        event: &IncomingWebhookEvent,
+    ) -> Result<Applied, sqlx::Error> {
+        let called = classify_charge(event.data.object.clone(), StatusCode::OK);
         let wanted = match called {
-            Called::Succeeded(_) => "succeeded",
-            Called::Declined { .. } => "failed",
-            Called::Open { .. } | Called::Absent | Called::TimedOut | Called::Broken { .. } => {
+            ProviderCallResult::Succeeded(_) => "succeeded",
+            ProviderCallResult::Declined { .. } => "failed",
+            ProviderCallResult::Open { .. }
+            | ProviderCallResult::Absent
+            | ProviderCallResult::TimedOut
+            | ProviderCallResult::Broken { .. } => {
                 return Ok(Applied::Nothing);
             }
         };
-        let payment = match self.ours(event).await?.as_slice() {
+        let payment = match self.find_payments_for_webhook(event).await?.as_slice() {
             [] => return Ok(Applied::Kept("no payment matches the event")),
             [payment] => payment.clone(),
             [..] => return Ok(Applied::Kept("several payments match the event")),
         };
-        if let Some(applied) = payment.judge(event, wanted) {
+        if let Some(applied) = payment.reason_to_skip_event(event, wanted) {
             return Ok(applied);
         }
         let attempt = payment.attempt.unwrap_or_default();
@@ -98,14 +105,17 @@ impl Flow {
                 "another worker or an operator took the record first",
             ));
         };
-        let answer = self.conclude(&held, called).await?;
+        let answer = self.apply_provider_result(&held, called).await?;
         if answer.code == StatusCode::SERVICE_UNAVAILABLE || answer.code == StatusCode::CONFLICT {
             return Ok(Applied::Kept("the payment could not be finished"));
         }
         Ok(Applied::Changed)
     }
 
-    async fn ours(&self, event: &Event) -> Result<Vec<Ours>, sqlx::Error> {
+    async fn find_payments_for_webhook(
+        &self,
+        event: &IncomingWebhookEvent,
+    ) -> Result<Vec<PaymentMatchingWebhook>, sqlx::Error> {
         let charge = &event.data.object;
         let ours = sqlx::query_as(
             "SELECT p.scope, p.key, p.status, coalesce(p.provider_ref, k.provider_ref) AS provider_ref, p.amount, p.currency,
@@ -113,7 +123,7 @@ impl Flow {
              FROM payments p LEFT JOIN idempotency_keys k ON k.scope = p.scope AND k.key = p.key
              WHERE p.provider = $1 AND (p.provider_ref = $2 OR k.provider_ref = $2 OR p.id = $3)",
         );
-        ours.bind(PROVIDER)
+        ours.bind(DEMO_PROVIDER_NAME)
             .bind(&charge.id)
             .bind(&charge.reference)
             .fetch_all(&self.records.pool)

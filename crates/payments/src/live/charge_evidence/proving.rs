@@ -2,30 +2,30 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Calibrated, ChargeEvidence, SKEW, account_name};
-use crate::evidence::{AbsenceProof, OrderLife, ProofSource};
+use super::{ASSUMED_CLOCK_SKEW, LastSuccessfulQueryTest, ProviderChargeCache, account_name};
+use crate::evidence::{AbsenceProof, AbsenceProofSource, OrderTimeSpan};
 use crate::ids::ProviderAccount;
-use crate::live::capabilities::ListTerms;
-use crate::live::coverage::union;
-use crate::live::listed_periods::{ListedPeriod, ListedPeriods, Origin};
+use crate::live::capabilities::ChargeListProperties;
+use crate::live::coverage::merge_touching_windows;
+use crate::live::listed_periods::{EvidenceOrigin, ListedChargePeriod, ListedChargePeriods};
 use crate::query::Window;
 use crate::time::{Instant, Seconds};
 
-const CALIBRATION_LASTS: Seconds = Seconds(86_400);
+const CALIBRATION_RESULT_TTL: Seconds = Seconds(86_400);
 
 /// A way to ask the provider for charges that our rows do not know. Each is calibrated by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Question {
+pub enum ChargeQueryMethod {
     Search,
     List,
 }
 
-/// A search by an id that all of the order's charges carry. It was read to its end, and lacked none
-/// of the order's known charges.
+/// The result of searching the provider by an id that all of the order's charges carry. The search was read to its end,
+/// and included all of the order's known charges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SearchResult {
-    /// It found a charge of the order that moved money, which calibrates it.
+pub enum OrderSearchResult {
+    /// The search found a charge of the order that moved money, which shows that the search works.
     Paid {
         lag: Seconds,
     },
@@ -34,7 +34,7 @@ pub enum SearchResult {
     },
 }
 
-impl SearchResult {
+impl OrderSearchResult {
     fn lag(self) -> Seconds {
         let (Self::Paid { lag } | Self::NotPaid { lag }) = self;
         lag
@@ -42,57 +42,65 @@ impl SearchResult {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub struct ProofRequest<'r> {
-    pub life: OrderLife,
+pub struct AbsenceProofRequest<'r> {
+    pub life: OrderTimeSpan,
     pub account: Option<&'r ProviderAccount>,
     pub asked_at: Instant,
-    pub search: Option<SearchResult>,
-    pub list: Option<ListTerms>,
-    /// The least trusted origin that counts. A proof for a write accepts nothing that was saved.
-    pub accepts: Origin,
+    pub search: Option<OrderSearchResult>,
+    pub list: Option<ChargeListProperties>,
+    /// The least trusted origin of evidence that is accepted. Before a database write, the proof that no charge was
+    /// missed accepts no saved evidence.
+    pub accepts: EvidenceOrigin,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MissingProof {
-    /// The provider has no list, and no search by the order was answered.
+pub enum AbsenceUnprovenReason {
+    /// The provider has no list of charges, and it answered no search by the order's id.
     NoQuestion,
-    Uncalibrated(Question),
-    /// The newest part of the order's life that was not listed.
+    Uncalibrated(ChargeQueryMethod),
+    /// The newest part of the order's time span whose charges were not listed.
     Unlisted(Window),
 }
 
-impl ProofRequest<'_> {
-    /// Returns the order's life as far as the list can show it.
-    pub fn whole_life(&self) -> Window {
+impl AbsenceProofRequest<'_> {
+    /// Returns the period in which the order can have been charged, up to the newest time that the provider's list can
+    /// show.
+    pub fn listable_order_period(&self) -> Window {
         let lag = self.list.map_or(Seconds(0), |list| list.lag);
         Window {
-            from: self.life.first_possible_charge(),
+            from: self.life.earliest_possible_charge_time(),
             to: lag.before(self.asked_at),
         }
     }
 
-    /// Returns the newest part of the order's life, which its search may not show yet.
-    fn unindexed(&self) -> Option<Window> {
+    /// Returns the newest part of the order's time span, whose charges the provider's search may not show yet.
+    fn period_not_yet_searchable(&self) -> Option<Window> {
         let lag = self.search?.lag();
-        let delay = self.list?.longest_delay();
+        let delay = self.list?.longest_listing_delay();
         (delay < lag).then(|| Window {
-            from: SKEW.before(lag.before(self.asked_at)),
-            ..self.whole_life()
+            from: ASSUMED_CLOCK_SKEW.before(lag.before(self.asked_at)),
+            ..self.listable_order_period()
         })
     }
 }
 
-impl ChargeEvidence {
-    pub fn note_calibrated(&mut self, question: Question, at: Instant) {
-        let origin = Origin::ThisProcess;
-        self.calibrated.insert(question, Calibrated { at, origin });
+impl ProviderChargeCache {
+    pub fn record_calibration(&mut self, question: ChargeQueryMethod, at: Instant) {
+        let origin = EvidenceOrigin::ThisProcess;
+        self.calibrated
+            .insert(question, LastSuccessfulQueryTest { at, origin });
     }
 
-    pub fn is_calibrated(&self, question: Question, request: &ProofRequest<'_>) -> bool {
-        let is_its_own_sample = matches!(request.search, Some(SearchResult::Paid { .. }));
-        (question == Question::Search && is_its_own_sample)
+    pub fn is_calibrated(
+        &self,
+        question: ChargeQueryMethod,
+        request: &AbsenceProofRequest<'_>,
+    ) -> bool {
+        let is_its_own_sample = matches!(request.search, Some(OrderSearchResult::Paid { .. }));
+        (question == ChargeQueryMethod::Search && is_its_own_sample)
             || self.calibrated.get(&question).is_some_and(|one| {
-                one.origin >= request.accepts && request.asked_at < CALIBRATION_LASTS.after(one.at)
+                one.origin >= request.accepts
+                    && request.asked_at < CALIBRATION_RESULT_TTL.after(one.at)
             })
     }
 
@@ -100,21 +108,25 @@ impl ChargeEvidence {
     ///
     /// A charge that a paid row recorded was not kept. If the order's rows have changed since, that
     /// row may store another id by now, so a listing from before the change no longer counts.
-    pub fn unlisted(&self, wanted: Window, request: &ProofRequest<'_>) -> Vec<Window> {
-        let none = ListedPeriods::default();
+    pub fn unlisted_periods(
+        &self,
+        wanted: Window,
+        request: &AbsenceProofRequest<'_>,
+    ) -> Vec<Window> {
+        let none = ListedChargePeriods::default();
         let periods = self.listed.get(account_name(request.account));
         let periods = periods.unwrap_or(&none);
-        let is_accepted = |one: &ListedPeriod| one.origin >= request.accepts;
+        let is_accepted = |one: &ListedChargePeriod| one.origin >= request.accepts;
         let life = request.life;
         let before_change = Window {
-            from: SKEW.before(life.began_at).max(wanted.from),
-            to: SKEW.before(life.changed_at).min(wanted.to),
+            from: ASSUMED_CLOCK_SKEW.before(life.began_at).max(wanted.from),
+            to: ASSUMED_CLOCK_SKEW.before(life.changed_at).min(wanted.to),
         };
         let changed_at = life.changed_at.min(request.asked_at);
         let outdated = periods.gaps(before_change, |one| {
             is_accepted(one) && one.listed_at >= changed_at
         });
-        union(
+        merge_touching_windows(
             periods
                 .gaps(wanted, is_accepted)
                 .into_iter()
@@ -122,44 +134,58 @@ impl ChargeEvidence {
         )
     }
 
-    /// Returns the periods that [`Self::prove`] needs and the evidence lacks.
-    pub fn periods_to_list(&self, request: &ProofRequest<'_>) -> Vec<Window> {
-        let is_searched = request.search.is_some() && self.is_calibrated(Question::Search, request);
+    /// Returns the periods whose charges still have to be listed before [`Self::prove_all_charges_seen`] can succeed.
+    pub fn periods_to_list(&self, request: &AbsenceProofRequest<'_>) -> Vec<Window> {
+        let is_searched =
+            request.search.is_some() && self.is_calibrated(ChargeQueryMethod::Search, request);
         let wanted = if is_searched {
-            request.unindexed()
+            request.period_not_yet_searchable()
         } else {
-            request.list.map(|_| request.whole_life())
+            request.list.map(|_| request.listable_order_period())
         };
-        wanted.map_or_else(Vec::new, |wanted| self.unlisted(wanted, request))
+        wanted.map_or_else(Vec::new, |wanted| self.unlisted_periods(wanted, request))
     }
 
-    /// Proves that every charge of an order is among those that its look-up has found or among the
-    /// open ones.
-    pub fn prove(&self, request: &ProofRequest<'_>) -> Result<AbsenceProof, MissingProof> {
+    /// Proves that every charge of an order was either found by its provider look-up or is among the remembered charges
+    /// that no paid row records.
+    pub fn prove_all_charges_seen(
+        &self,
+        request: &AbsenceProofRequest<'_>,
+    ) -> Result<AbsenceProof, AbsenceUnprovenReason> {
         let proof = |source, lag: Seconds| {
             let period = Window {
-                from: request.life.first_possible_charge(),
+                from: request.life.earliest_possible_charge_time(),
                 to: lag.before(request.asked_at),
             };
             AbsenceProof::new(period, source, lag)
         };
         let by_list = |wanted: Window| {
-            let list = request.list.ok_or(MissingProof::NoQuestion)?;
-            if let Some(gap) = self.unlisted(wanted, request).first() {
-                return Err(MissingProof::Unlisted(*gap));
+            let list = request.list.ok_or(AbsenceUnprovenReason::NoQuestion)?;
+            if let Some(gap) = self.unlisted_periods(wanted, request).first() {
+                return Err(AbsenceUnprovenReason::Unlisted(*gap));
             }
-            if wanted.from < wanted.to && !self.is_calibrated(Question::List, request) {
-                return Err(MissingProof::Uncalibrated(Question::List));
+            if wanted.from < wanted.to && !self.is_calibrated(ChargeQueryMethod::List, request) {
+                return Err(AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List));
             }
-            Ok(list.longest_delay())
+            Ok(list.longest_listing_delay())
         };
         match request.search {
-            Some(search) if self.is_calibrated(Question::Search, request) => {
-                let newest = request.unindexed().and_then(|newest| by_list(newest).ok());
-                Ok(proof(ProofSource::Search, newest.unwrap_or(search.lag())))
+            Some(search) if self.is_calibrated(ChargeQueryMethod::Search, request) => {
+                let newest = request
+                    .period_not_yet_searchable()
+                    .and_then(|newest| by_list(newest).ok());
+                Ok(proof(
+                    AbsenceProofSource::Search,
+                    newest.unwrap_or(search.lag()),
+                ))
             }
-            Some(_) if request.list.is_none() => Err(MissingProof::Uncalibrated(Question::Search)),
-            Some(_) | None => Ok(proof(ProofSource::List, by_list(request.whole_life())?)),
+            Some(_) if request.list.is_none() => Err(AbsenceUnprovenReason::Uncalibrated(
+                ChargeQueryMethod::Search,
+            )),
+            Some(_) | None => Ok(proof(
+                AbsenceProofSource::List,
+                by_list(request.listable_order_period())?,
+            )),
         }
     }
 }

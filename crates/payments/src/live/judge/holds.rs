@@ -1,44 +1,49 @@
 //! Judges the authorisation holds of placed orders. Shops that capture when they ship have many.
 //! Such a hold is healthy until its last day, and leaves the order without money once it lapses.
 
-use super::{Disagreement, Member};
+use super::{ChargeWithMatchingRows, MismatchDetails};
 use crate::evidence::Class;
 use crate::live::finding::FindingKind;
-use crate::live::rows::{Placement, RowMatch, Tie};
-use crate::time::{Instant, Seconds, stamp};
+use crate::live::rows::{ChargeRowMatch, OrderPlacedBeforeCapture, RowMatchStrength};
+use crate::time::{Instant, Seconds, format_timestamp};
 
-/// How long before its expiry a hold is warned about.
-const WARNING: Seconds = Seconds(86_400);
+/// How long before an authorisation hold expires that a warning is raised.
+const HOLD_EXPIRY_WARNING_PERIOD: Seconds = Seconds(86_400);
 
-/// Whether the charge is the uncaptured hold that a placed order relies on.
-pub(super) fn is_placed(one: &Member<'_>, rows: &[&RowMatch]) -> bool {
+/// Whether the charge is the uncaptured authorisation hold that a placed order relies on.
+pub(super) fn is_auth_hold_of_placed_order(
+    one: &ChargeWithMatchingRows<'_>,
+    rows: &[&ChargeRowMatch],
+) -> bool {
     let is_paid_otherwise = || rows.iter().any(|hit| hit.row.was_paid());
     one.charge.charge.class == Class::Authorised
         && (one.recorded.is_some()
-            || (one.best.placement != Placement::None && !is_paid_otherwise()))
+            || (one.best.placement != OrderPlacedBeforeCapture::None && !is_paid_otherwise()))
 }
 
-pub(super) fn disagreement(
-    one: &Member<'_>,
-    members: &[Member<'_>],
-    rows: &[&RowMatch],
+pub(super) fn find_auth_hold_mismatch(
+    one: &ChargeWithMatchingRows<'_>,
+    members: &[ChargeWithMatchingRows<'_>],
+    rows: &[&ChargeRowMatch],
     now: Instant,
-) -> Option<Disagreement> {
+) -> Option<MismatchDetails> {
     let (charge, payment) = (one.charge, &one.best.row.payment);
-    let money = Some(charge.taken());
-    if is_placed(one, rows) {
+    let money = Some(charge.captured_amount());
+    if is_auth_hold_of_placed_order(one, rows) {
         let expiry = charge.charge.details.hold_expires_at;
-        let expiry = expiry.filter(|at| WARNING.before(*at) <= now)?;
+        let expiry = expiry.filter(|at| HOLD_EXPIRY_WARNING_PERIOD.before(*at) <= now)?;
         let detail = format!(
             "the hold of payment {payment} is not captured, and expires at {}",
-            stamp(expiry)
+            format_timestamp(expiry)
         );
         return Some((FindingKind::HoldExpiring, money, detail));
     }
-    let may_pay = |other: &Member<'_>| other.charge.holds_money() || other.charge.is_under_way();
+    let may_pay = |other: &ChargeWithMatchingRows<'_>| {
+        other.charge.has_unrefunded_amount() || other.charge.may_still_take_money()
+    };
     let has_lapsed = matches!(charge.charge.class, Class::Failed | Class::Reversed)
-        && one.best.tie == Tie::Stored
-        && one.best.placement == Placement::HoldRecorded
+        && one.best.tie == RowMatchStrength::Stored
+        && one.best.placement == OrderPlacedBeforeCapture::HoldRecorded
         && !members.iter().any(may_pay)
         && !rows.iter().any(|hit| hit.row.was_paid());
     has_lapsed.then(|| {

@@ -144,7 +144,8 @@ async fn a_slow_provider_and_a_lost_connection() {
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let address = format!("http://{}", closed.local_addr().unwrap());
-    let provider = HttpProvider::open(lab().at(address), &|_| None, limits()).unwrap();
+    let provider =
+        HttpProvider::open(lab().with_base_address(address), &|_| None, limits()).unwrap();
     unreachable(&provider.lookup(&only_ref()).await, "no connection");
 }
 

@@ -14,8 +14,8 @@ use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::money::Money;
 use payments::query::{Query, Window};
 use payments::time::Instant;
-use provider::declared::Reading;
-use provider::{HttpProvider, built_in};
+use provider::declared::TomlReader;
+use provider::{HttpProvider, built_in_adapter};
 
 use super::server::{Server, json};
 use super::{limits, without_ref};
@@ -44,10 +44,12 @@ fn payment(stored: Option<&str>) -> Query {
 
 /// Opens a built-in adapter at a test's server. `settings` are lines of `[providers.NAME]`.
 fn open(name: &str, settings: &str, server: &Server) -> HttpProvider {
-    let mut adapter = built_in(name).unwrap().at(server.address());
-    let reading = Reading::new(settings);
-    adapter.configure(&mut reading.top());
-    assert_eq!(reading.mistakes(), []);
+    let mut adapter = built_in_adapter(name)
+        .unwrap()
+        .with_base_address(server.address());
+    let reading = TomlReader::new(settings);
+    adapter.apply_provider_settings(&mut reading.root_table());
+    assert_eq!(reading.into_errors(), []);
     let secret_variable = adapter.auth.as_ref().unwrap().variable.clone();
     let user = if name == "momo" {
         "P:ACCESSKEY01"
@@ -125,7 +127,10 @@ fn summary(evidence: &Evidence) -> String {
 
 #[tokio::test]
 async fn a_response_of_another_form_is_never_an_answer() {
-    for (name, _) in provider::BUILT_IN.iter().filter(|(name, _)| *name != "lab") {
+    for (name, _) in provider::BUILT_IN_ADAPTERS
+        .iter()
+        .filter(|(name, _)| *name != "lab")
+    {
         for body in [r#"{"result":{"state":"paid"}}"#, "[]", "null"] {
             let routes = [("/", 200, body.parse().unwrap())];
             for stored in [None, Some("123")] {

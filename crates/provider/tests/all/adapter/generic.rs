@@ -5,7 +5,9 @@ use axum::http::Response;
 
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
 use payments::query::Query;
-use provider::{Filter, Guarantee, HttpProvider, built_in, read_adapter};
+use provider::{
+    FilterGuarantee, HttpProvider, OptionalLookUpFilter, built_in_adapter, read_adapter,
+};
 
 use super::server::{Server, json};
 use super::{found, limits, unreachable, without_ref};
@@ -31,10 +33,14 @@ fn only_key() -> Query {
     }
 }
 
-async fn look_up(server: &Server, by_key: Option<Guarantee>, query: &Query) -> Evidence {
-    let mut adapter = built_in("generic").unwrap().at(server.address());
+async fn look_up(server: &Server, by_key: Option<FilterGuarantee>, query: &Query) -> Evidence {
+    let mut adapter = built_in_adapter("generic")
+        .unwrap()
+        .with_base_address(server.address());
     if let Some(guarantee) = by_key {
-        adapter.declare(Filter::Key, guarantee).unwrap();
+        adapter
+            .apply_filter_guarantee(OptionalLookUpFilter::Key, guarantee)
+            .unwrap();
     }
     let provider = HttpProvider::open(adapter, &|_| Some("key".to_owned()), limits()).unwrap();
     provider.lookup(query).await
@@ -83,8 +89,8 @@ async fn a_response_is_complete_only_when_declared_strong() {
         let server = Server::start(move |_| list(charges)).await;
         for (declared, expected) in [
             (None, Absence::MayHaveMissed),
-            (Some(Guarantee::Search), Absence::MayHaveMissed),
-            (Some(Guarantee::Strong), Absence::Consistent),
+            (Some(FilterGuarantee::Search), Absence::MayHaveMissed),
+            (Some(FilterGuarantee::Strong), Absence::Consistent),
         ] {
             let evidence = look_up(&server, declared, &only_key()).await;
             assert_eq!(absence(&evidence), expected, "{declared:?}");
@@ -123,7 +129,7 @@ async fn a_rejected_filter_is_never_an_answer() {
     assert_eq!(absence(&evidence), Absence::MayHaveMissed);
     let evidence = look_up(&server, None, &only_key()).await;
     unreachable(&evidence, "rejects this filter (400: No such parameter)");
-    let evidence = look_up(&server, Some(Guarantee::Strong), &without_ref()).await;
+    let evidence = look_up(&server, Some(FilterGuarantee::Strong), &without_ref()).await;
     unreachable(&evidence, "by key: 400");
 }
 
@@ -163,7 +169,7 @@ async fn a_provider_that_ignores_the_filters_shows_no_strangers() {
 #[tokio::test]
 async fn an_ignored_filter_is_no_proof_even_when_declared_strong() {
     let server = Server::start(|_| list(&[STRANGER])).await;
-    let evidence = look_up(&server, Some(Guarantee::Strong), &only_key()).await;
+    let evidence = look_up(&server, Some(FilterGuarantee::Strong), &only_key()).await;
     assert!(refs(&evidence).is_empty());
     assert_eq!(absence(&evidence), Absence::MayHaveMissed);
 }
@@ -180,7 +186,7 @@ async fn a_charge_of_the_same_order_with_another_key_is_reported() {
         }
     })
     .await;
-    let evidence = look_up(&server, Some(Guarantee::Strong), &without_ref()).await;
+    let evidence = look_up(&server, Some(FilterGuarantee::Strong), &without_ref()).await;
     assert_eq!(refs(&evidence), ["ch_1", "ch_2"]);
     assert_eq!(absence(&evidence), Absence::Consistent);
 }
@@ -188,15 +194,19 @@ async fn a_charge_of_the_same_order_with_another_key_is_reported() {
 #[tokio::test]
 async fn a_look_up_that_is_off_is_not_sent() {
     let server = Server::start(|_| list(&[OURS])).await;
-    let evidence = look_up(&server, Some(Guarantee::Off), &only_key()).await;
+    let evidence = look_up(&server, Some(FilterGuarantee::Off), &only_key()).await;
     unreachable(&evidence, "no id");
     assert!(server.seen().is_empty());
 }
 
 #[test]
 fn only_an_optional_look_up_can_be_declared_strong() {
-    let mut stripe = built_in("stripe").unwrap();
-    assert!(stripe.declare(Filter::Key, Guarantee::Strong).is_err());
+    let mut stripe = built_in_adapter("stripe").unwrap();
+    assert!(
+        stripe
+            .apply_filter_guarantee(OptionalLookUpFilter::Key, FilterGuarantee::Strong)
+            .is_err()
+    );
 
     let strong_and_optional = include_str!("../../../src/adapters/generic.toml")
         .replace("\"search\"\noptional", "\"strong\"\noptional");

@@ -2,12 +2,14 @@
 
 use super::server::{Server, json};
 use super::{limits, only_ref};
-use provider::{HttpProvider, OpenError, built_in};
+use provider::{HttpProvider, ProviderSetupError, built_in_adapter};
 
 const SECRET: &str = "rk_live_s3cr3t";
 
-fn open(address: &str, secret: Option<&str>) -> Result<HttpProvider, OpenError> {
-    let adapter = built_in("stripe").unwrap().at(address);
+fn open(address: &str, secret: Option<&str>) -> Result<HttpProvider, ProviderSetupError> {
+    let adapter = built_in_adapter("stripe")
+        .unwrap()
+        .with_base_address(address);
     HttpProvider::open(
         adapter,
         &|name| {
@@ -40,7 +42,7 @@ fn full_keys_and_missing_keys_are_refused() {
     for full in ["sk_live_x", "sk_test_x", "  sk_live_x"] {
         let error = open(address, Some(full)).unwrap_err();
         assert!(
-            matches!(error, OpenError::SecretTooStrong { .. }),
+            matches!(error, ProviderSetupError::SecretTooStrong { .. }),
             "{error}"
         );
         assert!(!error.to_string().contains("_x"), "{error}");
@@ -48,11 +50,14 @@ fn full_keys_and_missing_keys_are_refused() {
     for none in [None, Some(""), Some("  \n")] {
         assert!(matches!(
             open(address, none).unwrap_err(),
-            OpenError::SecretMissing { .. }
+            ProviderSetupError::SecretMissing { .. }
         ));
     }
     let odd = open(address, Some(&format!("{SECRET}\r\nX-Evil: 1"))).unwrap_err();
-    assert!(matches!(odd, OpenError::SecretUnusable { .. }), "{odd}");
+    assert!(
+        matches!(odd, ProviderSetupError::SecretUnusable { .. }),
+        "{odd}"
+    );
     assert!(!format!("{odd} {odd:?}").contains("s3cr3t"));
 }
 
@@ -60,8 +65,11 @@ fn full_keys_and_missing_keys_are_refused() {
 fn a_provider_needs_a_safe_address() {
     assert!(matches!(
         open("http://api.example.com", Some(SECRET)).unwrap_err(),
-        OpenError::BadAddress { .. }
+        ProviderSetupError::BadAddress { .. }
     ));
-    let nowhere = HttpProvider::open(built_in("lab").unwrap(), &|_| None, limits());
-    assert!(matches!(nowhere.unwrap_err(), OpenError::NoAddress(_)));
+    let nowhere = HttpProvider::open(built_in_adapter("lab").unwrap(), &|_| None, limits());
+    assert!(matches!(
+        nowhere.unwrap_err(),
+        ProviderSetupError::NoAddress(_)
+    ));
 }

@@ -13,7 +13,7 @@ use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
 use payments::money::Money;
 use payments::query::{Query, Window};
-use provider::{HttpProvider, Limits, built_in};
+use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
 
 /// When the payment of [`record`] was first and last sent, in unix seconds.
 const SENT: (i64, i64) = (1_764_511_200, 1_764_511_800);
@@ -160,8 +160,10 @@ async fn account(theirs: Vec<Value>, api: Api) -> Server {
     Server::start(move |target| respond(&theirs, api, 100, target)).await
 }
 
-fn open(server: &Server, limits: Limits) -> HttpProvider {
-    let adapter = built_in("stripe").unwrap().at(server.address());
+fn open(server: &Server, limits: ProviderRequestLimits) -> HttpProvider {
+    let adapter = built_in_adapter("stripe")
+        .unwrap()
+        .with_base_address(server.address());
     HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap()
 }
 
@@ -474,7 +476,10 @@ async fn a_charge_that_may_be_ours_is_never_proof_that_there_is_none() {
     let both = |status| vec![intent("a", status), nameless(&[])];
     let evidence = ask(both("succeeded"), Api::Usual, &record("a")).await;
     assert!(found(&evidence)[1].is_unattributed());
-    assert_eq!(evidence.deciding_charges(), [&found(&evidence)[0]]);
+    assert_eq!(
+        evidence.charges_for_recovery_decision(),
+        [&found(&evidence)[0]]
+    );
     assert_eq!(
         found(&ask(both("canceled"), Api::Usual, &record("a")).await).len(),
         2
@@ -541,7 +546,7 @@ async fn a_list_of_another_time_is_not_trusted() {
 
 #[tokio::test]
 async fn a_list_is_read_to_its_end_or_proves_nothing() {
-    let limits = Limits {
+    let limits = ProviderRequestLimits {
         pages: 50,
         whole: Duration::from_mins(1),
         ..limits()
@@ -585,7 +590,7 @@ async fn one_list_answers_many_records() {
     let server = account(theirs, Api::NoSearch).await;
     let records = [record("a"), record("b"), record("c")];
     let all = open(&server, limits())
-        .lookup_many(&records, provider::AttemptPeriod::List)
+        .lookup_many(&records, provider::AttemptPeriodListing::List)
         .await;
     let all: Vec<_> = all.into_iter().map(|reply| reply.evidence).collect();
     let lists = server

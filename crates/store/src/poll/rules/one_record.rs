@@ -2,78 +2,88 @@
 
 use monitor::store_error::StoreError;
 use payments::record::Record;
-use payments::rule::{Breach, ORDER_RULES, Rule};
+use payments::rule::{PAYMENT_VS_ORDER_RULE_IDS, Rule, RuleViolation};
 use payments::time::{Instant, Seconds};
 use serde_json::json;
 
-use super::unanswerable;
+use super::why_rule_cannot_run;
 use crate::postgres::PgStore;
-use crate::reading::{Ahead, Given, Reading, Request, Then};
+use crate::reading::{
+    PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
+};
 
 /// The rows of one operation are written within about this time of each other.
-const MARGIN: Seconds = Seconds(2);
+const OPERATION_WRITE_TIME_MARGIN: Seconds = Seconds(2);
 
 impl PgStore {
     /// Checks the rows that were written around `times`, and returns each rule with its violations
     /// that name this record. A rule that could not be checked is left out.
-    pub async fn check_rules_for(
+    pub async fn check_rules_for_record(
         &self,
         record: &Record,
         times: &[Instant],
-    ) -> Result<Vec<(Rule, Vec<Breach>)>, StoreError> {
-        let bound = self.bound().await?;
+    ) -> Result<Vec<(Rule, Vec<RuleViolation>)>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
         let policy = &self.options.policy.rules;
         // A rule may leave out old rows whose events can have been pruned. These rows were just finished.
         let mut values = json!(policy);
         if let Some(values) = values.as_object_mut() {
             values.insert("just_finished".to_owned(), json!(true));
         }
-        let values = Given::json(&values);
-        let mut checks: Vec<(&Rule, Vec<Request>)> = Vec::new();
+        let values = SqlParameter::json(&values);
+        let mut checks: Vec<(&Rule, Vec<StatementRequest>)> = Vec::new();
         for file in bound
             .profile
             .rules
             .iter()
-            .filter(|file| unanswerable(file, policy).is_none())
+            .filter(|file| why_rule_cannot_run(file, policy).is_none())
             // The application may update the order some time after the payment.
-            .filter(|file| !ORDER_RULES.contains(&file.rule.id.as_str()))
+            .filter(|file| !PAYMENT_VS_ORDER_RULE_IDS.contains(&file.rule.id.as_str()))
         {
             let around = |at: &Instant| {
                 let given = [
-                    Given::At(MARGIN.before(*at)),
-                    Given::At(MARGIN.after(*at)),
+                    SqlParameter::At(OPERATION_WRITE_TIME_MARGIN.before(*at)),
+                    SqlParameter::At(OPERATION_WRITE_TIME_MARGIN.after(*at)),
                     values.clone(),
                 ];
-                Request::rows(&file.checked, &given)
+                StatementRequest::fetch_rows(&file.checked, &given)
             };
-            let mut requests: Vec<Request> = times.iter().map(around).collect();
+            let mut requests: Vec<StatementRequest> = times.iter().map(around).collect();
             requests.dedup();
             checks.push((&file.rule, requests));
         }
-        let requests: Vec<Request> = checks
+        let requests: Vec<StatementRequest> = checks
             .iter()
             .flat_map(|(_, requests)| requests.clone())
             .collect();
-        let work = async |reading: &mut Reading| {
+        let work = async |reading: &mut ReadOnlyConnection| {
             let mut results = Vec::new();
             for (rule, requests) in checks {
-                if let Ok(mut violations) = fetch_all(reading, &requests).await {
-                    violations.retain(|violation| violation.names(record));
+                if let Ok(mut violations) = fetch_all_violations(reading, &requests).await {
+                    violations.retain(|violation| violation.refers_to_record(record));
                     results.push((rule.clone(), violations));
                 }
             }
             Ok(results)
         };
-        let ahead = Ahead::new(requests, Then::Commit);
-        self.read_interactive_with(self.options.read_within, "checking the rules", ahead, work)
-            .await
+        let ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit);
+        self.read_interactive_with_prefetch(
+            self.options.read_within,
+            "checking the rules",
+            ahead,
+            work,
+        )
+        .await
     }
 }
 
-async fn fetch_all(reading: &mut Reading, requests: &[Request]) -> Result<Vec<Breach>, StoreError> {
+async fn fetch_all_violations(
+    reading: &mut ReadOnlyConnection,
+    requests: &[StatementRequest],
+) -> Result<Vec<RuleViolation>, StoreError> {
     let mut all = Vec::new();
     for request in requests {
-        all.extend(reading.fetch::<Breach>(request).await?);
+        all.extend(reading.fetch::<RuleViolation>(request).await?);
     }
     Ok(all)
 }

@@ -1,8 +1,10 @@
 //! A charge has no payment in our database.
 
-use super::{Twice, at};
+use super::{DoubleChargedPurchase, format_optional_time};
 
-pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
+pub(super) fn detect_charge_without_payment(
+    twice: &DoubleChargedPurchase<'_, '_>,
+) -> Option<String> {
     twice.case_facts.case.payments.as_ref()?;
     let orphan = twice
         .standing
@@ -12,6 +14,6 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         "The provider has charge {}, made at {} and not refunded, but no payment in our \
          database accounts for it.",
         orphan.seen.name,
-        at(orphan.seen.at),
+        format_optional_time(orphan.seen.at),
     ))
 }

@@ -1,17 +1,17 @@
 //! Two workers charged at once: the second took the lease while the first was still waiting for the
 //! provider.
 
-use super::{Twice, at, later};
+use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
 use payments::time::{Seconds, age};
 
 /// Two charges of one key that are closer than this were made concurrently. A dead worker is
 /// replaced only after its lease expires, and leases are meant to outlast the provider timeout of
 /// tens of seconds.
-const AT_ONCE: Seconds = Seconds(30);
+const MAX_CONCURRENT_CHARGE_GAP: Seconds = Seconds(30);
 
-pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
-    let (key, [first, second]) = twice.same_key()?;
-    let taken = twice.purchase.record(key)?.attempt?;
+pub(super) fn detect_lease_too_short(twice: &DoubleChargedPurchase<'_, '_>) -> Option<String> {
+    let (key, [first, second]) = twice.idempotency_key_charged_twice()?;
+    let taken = twice.purchase.idempotency_record_for_key(key)?.attempt?;
     if taken < 2 {
         return None;
     }
@@ -23,14 +23,14 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
             && request.at.is_some_and(|at| at <= began)
     });
     let both_at_work = workers.nth(1).is_some();
-    (both_at_work || age(began, again) <= AT_ONCE).then(|| {
+    (both_at_work || age(began, again) <= MAX_CONCURRENT_CHARGE_GAP).then(|| {
         format!(
             "The lease on record {key} was taken {taken} times, and two workers charged at \
              once, at {} and at {}{}. The lease expired while the first worker was still \
              waiting for the provider.",
-            at(Some(began)),
-            at(Some(again)),
-            later(Some(began), Some(again)),
+            format_optional_time(Some(began)),
+            format_optional_time(Some(again)),
+            format_delay_suffix(Some(began), Some(again)),
         )
     })
 }

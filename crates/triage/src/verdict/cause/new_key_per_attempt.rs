@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Twice, at, later};
+use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
 
-pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
+pub(super) fn detect_new_key_per_attempt(twice: &DoubleChargedPurchase<'_, '_>) -> Option<String> {
     let keys: BTreeSet<_> = twice
         .standing
         .iter()
@@ -18,7 +18,12 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
             .find(|charge| charge.key.as_ref() == Some(key))
             .and_then(|one| one.seen.at)
     };
-    let asked = |key| twice.purchase.first_use(key).or_else(|| when(key));
+    let asked = |key| {
+        twice
+            .purchase
+            .first_use_time_of_key(key)
+            .or_else(|| when(key))
+    };
     let mut both = [(asked(*first), *first), (asked(*second), *second)];
     both.sort();
     let [(began, first), (again, second)] = both;
@@ -26,8 +31,8 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         "The client sent {} with key {first} at {} and with key {second} at {}{}, so it used \
          a new key for the same purchase.",
         twice.purchase.name,
-        at(began),
-        at(again),
-        later(began, again),
+        format_optional_time(began),
+        format_optional_time(again),
+        format_delay_suffix(began, again),
     ))
 }

@@ -1,19 +1,21 @@
 //! The provider was called without a key, so it treated the retry as a new charge.
 
-use super::{Twice, at, later};
-use crate::verdict::case_facts::sent;
+use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
+use crate::verdict::case_facts::provider_key_of_charge;
 
-pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
+pub(super) fn detect_missing_provider_key(twice: &DoubleChargedPurchase<'_, '_>) -> Option<String> {
     // If each charge had its own idempotency key, a provider key would not have prevented the
     // second one.
-    let (key, [first, second]) = twice.same_key()?;
-    (sent(first) == Some("") || sent(second) == Some("")).then(|| {
-        format!(
-            "Key {key} was charged at {} and again at {}{}. The provider was called without \
+    let (key, [first, second]) = twice.idempotency_key_charged_twice()?;
+    (provider_key_of_charge(first) == Some("") || provider_key_of_charge(second) == Some("")).then(
+        || {
+            format!(
+                "Key {key} was charged at {} and again at {}{}. The provider was called without \
              a key, so it could not recognise the retry.",
-            at(first.seen.at),
-            at(second.seen.at),
-            later(first.seen.at, second.seen.at),
-        )
-    })
+                format_optional_time(first.seen.at),
+                format_optional_time(second.seen.at),
+                format_delay_suffix(first.seen.at, second.seen.at),
+            )
+        },
+    )
 }

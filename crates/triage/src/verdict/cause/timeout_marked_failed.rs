@@ -1,29 +1,35 @@
 //! A timeout was treated as a failure: the payment was marked failed while its charge was still in
 //! progress.
 
-use super::super::super::case::{PaymentRow, Transition};
-use super::{OWN_SKEW, Twice, at};
-use crate::verdict::case_facts::Placed;
-use crate::verdict::names::PROVIDER_SKEW;
+use super::super::super::case::{PaymentRow, PaymentStatusChange};
+use super::{DoubleChargedPurchase, MAX_INTERNAL_CLOCK_SKEW, format_optional_time};
+use crate::verdict::case_facts::LinkedCharge;
+use crate::verdict::names::MAX_PROVIDER_CLOCK_SKEW;
 use crate::verdict::note::mentions_timeout;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, age, format_duration};
 
 /// The maximum number of charges of one order that are examined.
-const MOST: usize = 50;
+const MAX_EXAMINED_CHARGES: usize = 50;
 
-pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
+pub(super) fn detect_timeout_marked_failed(
+    twice: &DoubleChargedPurchase<'_, '_>,
+) -> Option<String> {
     // The comparison is quadratic, so only the earliest charges are used.
-    let standing = twice.standing.get(..MOST).unwrap_or(&twice.standing);
+    let standing = twice
+        .standing
+        .get(..MAX_EXAMINED_CHARGES)
+        .unwrap_or(&twice.standing);
     standing.iter().find_map(|charge| {
         // Use the charge's payment, or else a payment with the same key that stores no provider id.
         let payment = charge.payment.or_else(|| {
             let key = charge.key.as_ref()?;
             let mut payments = twice.purchase.payments.iter().copied();
-            payments.find(|payment| payment.is_of(key) && payment.provider_ref.is_none())
+            payments
+                .find(|payment| payment.belongs_to_record(key) && payment.provider_ref.is_none())
         })?;
-        let (failed_at, by) = failed(twice, payment)?;
-        if payment.timed_out == Some(false) && !shows_timeout(twice, payment, by) {
+        let (failed_at, by) = failure_time_and_author(twice, payment)?;
+        if payment.timed_out == Some(false) && !has_timeout_evidence(twice, payment, by) {
             return None;
         }
         let charged = charge.seen.at;
@@ -40,14 +46,15 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         // that.
         let retry = standing.iter().find(|other| {
             other.seen.name != charge.seen.name
-                && failed_at.is_none_or(|failed| begun_after(twice, charge, other, failed))
+                && failed_at
+                    .is_none_or(|failed| charge_began_after_failure(twice, charge, other, failed))
         })?;
         let new_key = retry.idempotency_key().is_some() && retry.key != charge.key;
         Some(format!(
             "The first call reached the provider at {}{after}{}. The retry at {} carried {}.",
-            at(charged),
+            format_optional_time(charged),
             by.map(|by| format!(" ({by})")).unwrap_or_default(),
-            at(retry.seen.at),
+            format_optional_time(retry.seen.at),
             if new_key {
                 "a new key"
             } else {
@@ -59,7 +66,11 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
 
 /// Whether the logged reason or a response says that the call timed out. A payment can be marked failed for many
 /// other reasons, such as a late event or a change of the payment method.
-fn shows_timeout(twice: &Twice<'_, '_>, payment: &PaymentRow, reason: Option<&str>) -> bool {
+fn has_timeout_evidence(
+    twice: &DoubleChargedPurchase<'_, '_>,
+    payment: &PaymentRow,
+    reason: Option<&str>,
+) -> bool {
     let mut requests = twice.purchase.requests.iter();
     reason.is_some_and(mentions_timeout)
         || requests
@@ -68,31 +79,31 @@ fn shows_timeout(twice: &Twice<'_, '_>, payment: &PaymentRow, reason: Option<&st
 
 /// Whether the charge `other` began after `failed`. It uses our clock if possible, and otherwise
 /// the provider's with a margin for clock skew.
-fn begun_after(
-    twice: &Twice<'_, '_>,
-    first: &Placed<'_>,
-    other: &Placed<'_>,
+fn charge_began_after_failure(
+    twice: &DoubleChargedPurchase<'_, '_>,
+    first: &LinkedCharge<'_>,
+    other: &LinkedCharge<'_>,
     failed: Instant,
 ) -> bool {
     let own_key = other
         .key
         .as_ref()
         .filter(|key| first.key.as_ref() != Some(*key));
-    let ours = own_key.and_then(|key| twice.purchase.first_use(key));
+    let ours = own_key.and_then(|key| twice.purchase.first_use_time_of_key(key));
     match (ours, other.seen.at) {
-        (Some(ours), _) => OWN_SKEW.after(ours) >= failed,
-        (None, Some(theirs)) => PROVIDER_SKEW.after(theirs) >= failed,
+        (Some(ours), _) => MAX_INTERNAL_CLOCK_SKEW.after(ours) >= failed,
+        (None, Some(theirs)) => MAX_PROVIDER_CLOCK_SKEW.after(theirs) >= failed,
         (None, None) => true,
     }
 }
 
 /// Returns when and by whom a payment was marked failed. `None` if that overwrote a success.
-fn failed<'a>(
-    twice: &Twice<'a, '_>,
+fn failure_time_and_author<'a>(
+    twice: &DoubleChargedPurchase<'a, '_>,
     payment: &'a PaymentRow,
 ) -> Option<(Option<Instant>, Option<&'a str>)> {
     let id = payment.id.as_ref().map(payments::ids::PaymentId::as_str);
-    let changes: &[&'a Transition] = id
+    let changes: &[&'a PaymentStatusChange] = id
         .and_then(|id| twice.case_facts.transitions.get(id))
         .map_or(&[], Vec::as_slice);
     let marked = changes

@@ -3,25 +3,27 @@
 
 use std::collections::HashMap;
 
-use super::Twice;
-use crate::verdict::case_facts::{Placed, sent};
-use crate::verdict::cause::{at, later};
+use super::DoubleChargedPurchase;
+use crate::verdict::case_facts::{LinkedCharge, provider_key_of_charge};
+use crate::verdict::cause::{format_delay_suffix, format_optional_time};
 use payments::ids::RecordId;
 
-pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
-    let mut known: HashMap<&RecordId, &Placed<'_>> = HashMap::new();
+pub(super) fn explain_unstable_provider_key(
+    twice: &DoubleChargedPurchase<'_, '_>,
+) -> Option<String> {
+    let mut known: HashMap<&RecordId, &LinkedCharge<'_>> = HashMap::new();
     twice.standing.iter().copied().find_map(|other| {
         let key = other.idempotency_key()?;
-        let theirs = sent(other).filter(|sent| !sent.is_empty())?;
+        let theirs = provider_key_of_charge(other).filter(|sent| !sent.is_empty())?;
         let first = *known.entry(key).or_insert(other);
-        let mine = sent(first).filter(|mine| *mine != theirs)?;
+        let mine = provider_key_of_charge(first).filter(|mine| *mine != theirs)?;
         Some(format!(
             "Key {key} was sent to the provider as {mine} at {} and as {} at {}{}. The \
              provider saw two different keys and charged twice.",
-            at(first.seen.at),
+            format_optional_time(first.seen.at),
             theirs,
-            at(other.seen.at),
-            later(first.seen.at, other.seen.at),
+            format_optional_time(other.seen.at),
+            format_delay_suffix(first.seen.at, other.seen.at),
         ))
     })
 }

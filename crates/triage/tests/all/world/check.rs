@@ -8,9 +8,9 @@ use payments::evidence::{Class, Observed};
 use payments::ids::OrderId;
 use payments::record::RecordDetail;
 use payments::recovery::{self, Decision, Step};
-use triage::case::OrderPaid;
-use triage::inquiry::reported;
-use triage::reply::{self, Languages};
+use triage::case::PaymentsAllowedPerOrder;
+use triage::inquiry::reported_charge_changes;
+use triage::reply::{self, ReplyLanguages};
 use triage::verdict::{Confidence, Next, Verdict};
 
 /// What a customer may be told, and when it is true. Every text holds at least one of these.
@@ -141,7 +141,11 @@ impl Judged {
     }
 
     fn untrue_text(&self) -> Vec<String> {
-        let text = reply::customer(&self.case, &self.triage, Languages::default().nth(0));
+        let text = reply::customer_reply_text(
+            &self.case,
+            &self.triage,
+            ReplyLanguages::default().language_at_wrapped_index(0),
+        );
         let asked = self.asked();
         let mut reported = CLAIMS
             .iter()
@@ -211,7 +215,7 @@ impl Judged {
 
     /// Whoever gives back what is named leaves every purchase paid, once.
     fn pays_the_order(&self) -> Option<String> {
-        let named: Vec<_> = self.triage.to_refund().collect();
+        let named: Vec<_> = self.triage.charges_to_refund().collect();
         let is = |charge: &&&Charge| named.iter().any(|one| charge.is_called(&one.charge));
         let all: Vec<usize> = (0..self.history.orders.len()).collect();
         let leaves = |truth: Truth<'_>| {
@@ -241,14 +245,14 @@ impl Judged {
             .iter()
             .filter_map(|key| Some((key.detail.as_ref()?, &key.evidence)));
         keys.map(move |(detail, evidence)| {
-            let terms = self.context.terms_of(&detail.record);
+            let terms = self.context.provider_guarantees_for_record(&detail.record);
             (
                 detail,
                 recovery::next_step(
                     detail,
                     evidence,
-                    &reported(&self.case),
-                    &self.context.holder(),
+                    &reported_charge_changes(&self.case),
+                    &self.context.operator_as_lease_holder(),
                     policy,
                     &terms,
                     now,
@@ -320,7 +324,8 @@ impl Judged {
                 }
                 .standing()
                 .is_empty();
-                self.own(detail).next().is_none() && !(paid && self.history.paid == OrderPaid::Once)
+                self.own(detail).next().is_none()
+                    && !(paid && self.history.paid == PaymentsAllowedPerOrder::Once)
             }
         }
     }
@@ -343,8 +348,8 @@ impl Judged {
                 .filter(|payment| payment.order == *order);
             payments.any(|payment| payment.at(self.history.now).is_some())
         };
-        let one_purchase =
-            self.case.order_paid == Some(OrderPaid::Once) || truth.standing().len() < 2;
+        let one_purchase = self.case.order_paid == Some(PaymentsAllowedPerOrder::Once)
+            || truth.standing().len() < 2;
         self.sources.fresh
             && truth.is_settled()
             && one_purchase

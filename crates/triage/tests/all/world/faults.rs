@@ -7,7 +7,7 @@ use payments::evidence::{Absence, Class, LookupOutcome, Observed};
 use payments::ids::PaymentId;
 use payments::policy::Context;
 use payments::time::Seconds;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
 /// A rule that is broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -137,7 +137,7 @@ impl Fault {
                 }
                 LookupOutcome::NotFound { .. } => {}
             }),
-            Self::AlwaysPaidOnce => sources.case.order_paid = Some(OrderPaid::Once),
+            Self::AlwaysPaidOnce => sources.case.order_paid = Some(PaymentsAllowedPerOrder::Once),
         }
     }
 }

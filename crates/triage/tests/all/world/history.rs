@@ -3,7 +3,7 @@
 use super::charge::{Charge, Time, Turn};
 use super::dice::Dice;
 use payments::payment::PaymentStatus;
-use triage::case::OrderPaid;
+use triage::case::PaymentsAllowedPerOrder;
 
 /// A call reaches the provider, and a look-up shows what came of it, within this time or never. The provider promises it.
 pub(super) const SETTLE: Time = 60;
@@ -115,7 +115,7 @@ pub(super) struct Request {
 pub(super) struct History {
     pub flaw: Flaw,
     pub provider: Provider,
-    pub paid: OrderPaid,
+    pub paid: PaymentsAllowedPerOrder,
     pub orders: Vec<Order>,
     pub payments: Vec<Payment>,
     pub requests: Vec<Request>,
@@ -170,9 +170,9 @@ impl History {
             flaw,
             provider,
             paid: if several {
-                OrderPaid::Several
+                PaymentsAllowedPerOrder::Several
             } else {
-                OrderPaid::Once
+                PaymentsAllowedPerOrder::Once
             },
             orders: vec![Order {
                 name: "A-1",

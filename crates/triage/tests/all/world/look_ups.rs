@@ -3,13 +3,13 @@
 use super::charge::{Charge, Time};
 use super::history::{Ids, Payment, Reference, SETTLE, Tells};
 use super::sources::{CURRENCY, DAY, KeySeen, SCOPE, View, instant};
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed, ObservedMoney};
+use payments::evidence::{Absence, ChargeAmounts, Class, Evidence, LookupOutcome, Observed};
 use payments::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
 };
 use payments::money::Money;
-use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
+use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
 
 impl View<'_> {
     pub(super) fn key(&mut self, id: RecordId) -> KeySeen {
@@ -51,7 +51,7 @@ impl View<'_> {
             .filter(|other| other.order == payment.order)
             .map(|other| {
                 let (status, of) = other.at(now).expect("only payments that are there");
-                Sibling {
+                SiblingPayment {
                     payment: PaymentId::new(other.id.as_str()),
                     status: status.clone(),
                     money: Some(Money::new(order.price, CURRENCY)),
@@ -68,7 +68,7 @@ impl View<'_> {
             .filter(|other| other.key == payment.key)
             .map(|other| other.made);
         RecordDetail {
-            terms: payments::terms::OperationTerms::default(),
+            terms: payments::terms::PaymentMappingDetails::default(),
             record: Record {
                 id: payment.id(),
                 order: Some(OrderId::new(order.name)),
@@ -253,7 +253,7 @@ impl View<'_> {
                 .filter(|_| !charge.key.is_empty()),
             class: money.class,
             raw: money.class.as_str().to_lowercase(),
-            money: ObservedMoney {
+            money: ChargeAmounts {
                 amount: charge.amount,
                 captured: Some(money.taken),
                 refunded: Some(money.returned),

@@ -15,15 +15,19 @@ use payments::calibration::Calibration;
 use payments::ids::ProviderRef;
 use shop::{Access, Fate, Shop};
 use triage::case::Case;
-use triage::reply::{Languages, customer};
-use triage::verdict::{Next, Triage, Verdict};
+use triage::reply::{ReplyLanguages, customer_reply_text};
+use triage::verdict::{Next, SupportCaseVerdict, Verdict};
 
-fn reply(case: &Case, triage: &Triage) -> String {
-    customer(case, triage, Languages::default().nth(0))
+fn reply(case: &Case, triage: &SupportCaseVerdict) -> String {
+    customer_reply_text(
+        case,
+        triage,
+        ReplyLanguages::default().language_at_wrapped_index(0),
+    )
 }
 
 /// What is false about an answer, if anything.
-fn falsehood(shop: &Shop, case: &Case, triage: &Triage) -> Option<String> {
+fn falsehood(shop: &Shop, case: &Case, triage: &SupportCaseVerdict) -> Option<String> {
     let paid: Vec<&str> = shop.money_of_the_customer().collect();
     let verdict_holds = match triage.verdict {
         Verdict::ChargedOnce => paid.len() == 1,
@@ -45,7 +49,7 @@ fn falsehood(shop: &Shop, case: &Case, triage: &Triage) -> Option<String> {
         ("refunded", shop.fate == Fate::Refunded),
     ];
     let is_the_customers = |id: &ProviderRef| paid.iter().any(|paid| shop.is_id_of(id, paid));
-    let refunds = triage.to_refund().count();
+    let refunds = triage.charges_to_refund().count();
     if !verdict_holds {
         Some(format!("the verdict is {:?}", triage.verdict))
     } else if claims
@@ -70,7 +74,7 @@ fn is_decidable(shop: &Shop) -> bool {
         && !shop.has_undecidable_charge()
 }
 
-fn is_right(shop: &Shop, triage: &Triage) -> bool {
+fn is_right(shop: &Shop, triage: &SupportCaseVerdict) -> bool {
     let (verdicts, next): (&[Verdict], &[Next]) = match shop.fate {
         Fate::Paid | Fate::DeclinedThenPaid => (&[Verdict::ChargedOnce], &[Next::TellCustomer]),
         Fate::Stuck => (&[Verdict::PaidNotRecorded], &[Next::Resume, Next::Escalate]),

@@ -11,9 +11,10 @@ use payments::record::RecordDetail;
 use payments::samples;
 use payments::time::{Instant, Seconds};
 use triage::case::{
-    Case, KeyRecord, OrderPaid, PaymentRow, Request, SettlementLine, Transition, Webhook,
+    Case, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    PaymentsAllowedPerOrder, SettlementLine, Webhook,
 };
-use triage::inquiry::KeyFile;
+use triage::inquiry::KeyRecordAndLookups;
 
 pub(super) const SCOPE: &str = "shop";
 pub(super) const CURRENCY: &str = "EUR";
@@ -21,7 +22,7 @@ pub(super) const DAY: Time = 86_400;
 
 /// A moment of the story on the calendar.
 pub(super) fn instant(at: Time) -> Instant {
-    Seconds(at).after(Seconds(400 * DAY).before(samples::now()))
+    Seconds(at).after(Seconds(400 * DAY).before(samples::sample_now()))
 }
 
 /// What the console knows of one key.
@@ -34,8 +35,8 @@ pub(super) struct KeySeen {
 
 impl KeySeen {
     /// The same as the inquiry takes it.
-    pub(super) fn file(&self) -> KeyFile<'_> {
-        KeyFile {
+    pub(super) fn file(&self) -> KeyRecordAndLookups<'_> {
+        KeyRecordAndLookups {
             id: &self.id,
             detail: self.detail.as_ref(),
             evidence: &self.evidence,
@@ -85,7 +86,11 @@ pub(super) fn show(history: &History, dice: &mut Dice) -> Sources {
         outage,
     };
     let case = view.case();
-    let keys = case.keys().into_iter().map(|id| view.key(id)).collect();
+    let keys = case
+        .idempotency_keys()
+        .into_iter()
+        .map(|id| view.key(id))
+        .collect();
     Sources { case, keys, fresh }
 }
 
@@ -133,7 +138,7 @@ impl<'a> View<'a> {
             .filter(|request| request.at <= now)
             .map(|request| {
                 let payment = &history.payments[request.payment];
-                Request {
+                LoggedApiRequest {
                     at: Some(instant(request.at)),
                     scope: Some(Scope::new(SCOPE)),
                     key: Some(Key::new(payment.key.as_str())),
@@ -142,7 +147,7 @@ impl<'a> View<'a> {
                     currency: Some(CURRENCY.to_owned()),
                     status: Some(request.status),
                     replayed: Some(request.replayed),
-                    ..Request::default()
+                    ..LoggedApiRequest::default()
                 }
             });
         let requests = requests.collect();
@@ -153,7 +158,7 @@ impl<'a> View<'a> {
             .map(|payment| {
                 let done = payment.done.filter(|(at, _)| *at <= now);
                 let leases = payment.leases.iter().filter(|(at, _)| *at <= now);
-                KeyRecord {
+                IdempotencyKeyRecord {
                     scope: Some(Scope::new(SCOPE)),
                     key: Some(Key::new(payment.key.as_str())),
                     status: Some(if done.is_some() { "done" } else { "processing" }.to_owned()),
@@ -162,7 +167,7 @@ impl<'a> View<'a> {
                     response_code: done.map(|(_, status)| status),
                     provider_ref: payment.at(now).and_then(|(_, of)| of).map(ProviderRef::new),
                     created_at: Some(instant(payment.made)),
-                    ..KeyRecord::default()
+                    ..IdempotencyKeyRecord::default()
                 }
             });
         let records = records.collect();
@@ -172,8 +177,9 @@ impl<'a> View<'a> {
             .flat_map(|payment| self.transitions(payment))
             .collect();
         let (events, lines) = (self.events(), self.lines());
-        let order_paid =
-            (history.paid == OrderPaid::Several || self.dice.percent(70)).then_some(history.paid);
+        let order_paid = (history.paid == PaymentsAllowedPerOrder::Several
+            || self.dice.percent(70))
+        .then_some(history.paid);
         let mut case = Case {
             asked: self
                 .dice
@@ -196,7 +202,7 @@ impl<'a> View<'a> {
             settlements: self.source(50, lines),
             ..Case::default()
         };
-        case.not_asked = case.keys().into_iter().collect();
+        case.not_asked = case.idempotency_keys().into_iter().collect();
         case
     }
 
@@ -227,13 +233,13 @@ impl<'a> View<'a> {
         }
     }
 
-    fn transitions(&self, payment: &Payment) -> Vec<Transition> {
+    fn transitions(&self, payment: &Payment) -> Vec<PaymentStatusChange> {
         let mut from = None;
         let past = payment
             .changes
             .iter()
             .filter(|(at, ..)| *at <= self.history.now);
-        past.map(|(at, to, by, _)| Transition {
+        past.map(|(at, to, by, _)| PaymentStatusChange {
             payment: Some(PaymentId::new(payment.id.as_str())),
             from: from.replace(to.clone()),
             to: Some(to.clone()),

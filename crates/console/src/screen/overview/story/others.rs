@@ -2,37 +2,46 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use super::{Story, item_of};
+use super::{OverviewSummaryBuilder, link_target_for_alarm};
 use crate::ui::{Line, Role};
-use crate::world::World;
-use monitor::alarm::{self, Alarm, Assessment};
+use crate::world::ConsoleData;
+use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::snapshot::Snapshot;
-use monitor::survey::Split;
+use monitor::survey::PaymentStateBreakdown;
 use payments::ids::{OrderId, RecordId};
-use payments::live::is_live_rule;
-use payments::rule::{Breach, RuleReport, RuleState};
+use payments::live::is_live_reconciliation_rule;
+use payments::rule::{RuleReport, RuleState, RuleViolation};
 use payments::time::Instant;
 
-/// The maximum number of other alarms shown.
-const OTHERS: usize = 4;
+/// The maximum number of alarms shown besides the one in the headline.
+const MAX_OTHER_ALARMS_SHOWN: usize = 4;
 
-/// The rules whose violations are states of the table: charged but not recorded, and charged twice.
-const STATE_RULES: [&str; 2] = ["P1", "P2"];
+/// The rules whose violations already appear as states in the Overview's table of payments: charged but not recorded,
+/// and charged twice.
+const RULES_SHOWN_IN_PAYMENT_TABLE: [&str; 2] = ["P1", "P2"];
 
-/// The rule about several paid rows of an order. The provider's findings about that order say more.
-const PAID_TWICE: &str = "I1";
+/// The id of the rule that finds several paid rows for one order. The provider's findings about that order are more
+/// informative.
+const PAID_TWICE_RULE_ID: &str = "I1";
 
-impl Story {
-    /// Adds the other alarms. A payment that an earlier line counts is not counted again.
-    pub(super) fn others(&mut self, world: &World, snapshot: &Snapshot, assessment: &Assessment) {
-        let shown = Shown::new(world, snapshot, assessment);
-        let others = assessment.shown().into_iter().skip(1);
-        let others: Vec<Alarm> = others.filter_map(|alarm| shown.rest_of(alarm)).collect();
+impl OverviewSummaryBuilder {
+    /// Adds the alarms other than the one in the headline. A payment that an earlier line counts is not counted again.
+    pub(super) fn add_other_alarms(
+        &mut self,
+        world: &ConsoleData,
+        snapshot: &Snapshot,
+        assessment: &AlarmAssessment,
+    ) {
+        let shown = AlreadyShownPayments::new(world, snapshot, assessment);
+        let others = assessment.alarms_to_show().into_iter().skip(1);
+        let others: Vec<Alarm> = others
+            .filter_map(|alarm| shown.without_shown_violations(alarm))
+            .collect();
         if others.is_empty() {
             return;
         }
         let has_table = !shown.records.is_empty();
-        self.heading(
+        self.add_heading(
             "ALSO",
             if has_table {
                 "besides the payments above"
@@ -40,29 +49,39 @@ impl Story {
                 ""
             },
         );
-        for alarm in others.iter().take(OTHERS) {
+        for alarm in others.iter().take(MAX_OTHER_ALARMS_SHOWN) {
             let money = if alarm.consequence.is_empty() {
                 alarm.money.to_string()
             } else {
                 alarm.consequence.clone()
             };
-            self.alarm(alarm.level, &alarm.what, &money, item_of(alarm).as_ref());
+            self.add_alarm_line(
+                alarm.level,
+                &alarm.what,
+                &money,
+                link_target_for_alarm(alarm).as_ref(),
+            );
         }
-        if let Some(more) = others.len().checked_sub(OTHERS).filter(|more| *more > 0) {
+        if let Some(more) = others
+            .len()
+            .checked_sub(MAX_OTHER_ALARMS_SHOWN)
+            .filter(|more| *more > 0)
+        {
             self.push(Line::new(Role::Dim, format!("   and {more} more")), None);
         }
     }
 
     /// Says what was compared with the provider, if no rule of live reconciliation has anything to report.
-    pub(super) fn agreement(
+    pub(super) fn add_reconciliation_all_clear(
         &mut self,
-        world: &World,
+        world: &ConsoleData,
         snapshot: &Snapshot,
-        split: &Split,
+        split: &PaymentStateBreakdown,
         at: Instant,
     ) {
         let live = snapshot.rules.iter().filter(|report| {
-            is_live_rule(&report.rule.id) && !matches!(report.state, RuleState::Off { .. })
+            is_live_reconciliation_rule(&report.rule.id)
+                && !matches!(report.state, RuleState::Off { .. })
         });
         let holds: Vec<bool> = live
             .map(|report| matches!(report.state, RuleState::Holds { .. }))
@@ -72,13 +91,13 @@ impl Story {
         }
         let summaries = snapshot.live.iter();
         let oldest = summaries.min_by_key(|summary| summary.compared.map(|window| window.to));
-        let extent = oldest.and_then(|summary| summary.extent(at));
+        let extent = oldest.and_then(|summary| summary.describe_compared_period(at));
         let mut names = world.setup.context.terms.keys();
         let title = match (names.next(), names.next()) {
             (Some(one), None) => format!("COMPARED WITH {}", one.as_str().to_uppercase()),
             _ => "COMPARED WITH THE PROVIDERS".to_owned(),
         };
-        self.heading(
+        self.add_heading(
             &title,
             &extent.map(|one| format!("last {one}")).unwrap_or_default(),
         );
@@ -94,19 +113,22 @@ impl Story {
     }
 }
 
-/// The payments and orders that the table and the provider's findings show.
-struct Shown<'s> {
+/// The payments and orders that the Overview already shows, in its table of payment states or in the findings of live
+/// reconciliation.
+struct AlreadyShownPayments<'s> {
     rules: &'s [RuleReport],
     records: HashSet<&'s RecordId>,
     orders: BTreeSet<&'s OrderId>,
 }
 
-impl<'s> Shown<'s> {
-    fn new(world: &'s World, snapshot: &'s Snapshot, assessment: &Assessment) -> Self {
-        let mut in_table = world.waiting();
-        in_table.retain(|record| assessment.waiting.is_some() && world.state_of(record).is_some());
+impl<'s> AlreadyShownPayments<'s> {
+    fn new(world: &'s ConsoleData, snapshot: &'s Snapshot, assessment: &AlarmAssessment) -> Self {
+        let mut in_table = world.unresolved_records();
+        in_table.retain(|record| {
+            assessment.waiting.is_some() && world.payment_state_at_provider(record).is_some()
+        });
         let findings = snapshot.live.iter().flat_map(|one| &one.findings);
-        let explaining = findings.filter(|one| ["P2", "P4"].contains(&one.kind.rule()));
+        let explaining = findings.filter(|one| ["P2", "P4"].contains(&one.kind.rule_id()));
         Self {
             rules: &snapshot.rules,
             records: in_table.into_iter().map(|record| &record.id).collect(),
@@ -114,38 +136,43 @@ impl<'s> Shown<'s> {
         }
     }
 
-    fn has(&self, rule: &str, violation: &Breach) -> bool {
-        if rule == PAID_TWICE {
+    fn covers_violation(&self, rule: &str, violation: &RuleViolation) -> bool {
+        if rule == PAID_TWICE_RULE_ID {
             return violation
                 .order
                 .as_ref()
                 .is_some_and(|order| self.orders.contains(order));
         }
         let id = violation.scope.clone().zip(violation.key.clone());
-        STATE_RULES.contains(&rule)
+        RULES_SHOWN_IN_PAYMENT_TABLE.contains(&rule)
             && id.is_some_and(|(scope, key)| self.records.contains(&RecordId { scope, key }))
     }
 
-    /// Returns an alarm without the violations that are shown already, or `None` if all are.
-    fn rest_of(&self, alarm: &Alarm) -> Option<Alarm> {
+    /// Returns the alarm without the rule violations that the Overview already shows, or `None` if it shows all of
+    /// them.
+    fn without_shown_violations(&self, alarm: &Alarm) -> Option<Alarm> {
         let mut reports = self.rules.iter();
         let Some(report) = reports.find(|report| Some(&report.rule.id) == alarm.rule.as_ref())
         else {
             return Some(alarm.clone());
         };
         let rule = report.rule.id.as_str();
-        if !report.breaches().iter().any(|one| self.has(rule, one)) {
+        if !report
+            .violations()
+            .iter()
+            .any(|one| self.covers_violation(rule, one))
+        {
             return Some(alarm.clone());
         }
         let mut rest = report.clone();
         if let RuleState::Violated { breaches, .. } = &mut rest.state {
-            breaches.retain(|one| !self.has(rule, one));
+            breaches.retain(|one| !self.covers_violation(rule, one));
         }
         let (what, consequence) = alarm::describe_violations(&rest, self.rules);
-        (!rest.breaches().is_empty()).then(|| Alarm {
+        (!rest.violations().is_empty()).then(|| Alarm {
             what,
             consequence,
-            money: rest.money(),
+            money: rest.total_violation_amount(),
             ..alarm.clone()
         })
     }

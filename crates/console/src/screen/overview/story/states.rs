@@ -1,17 +1,22 @@
 //! The table of the open payments by their state. Each line opens its payments.
 
-use super::super::Item;
-use super::super::next_step::provider_name;
-use super::Story;
+use super::super::OverviewLinkTarget;
+use super::super::next_step::common_provider_name;
+use super::OverviewSummaryBuilder;
 use crate::ui::{Line, Role};
-use crate::world::World;
-use crate::world::open_payments::Selection;
+use crate::world::ConsoleData;
+use crate::world::open_payments::OverviewPaymentGroup;
 use guard::payment_state::PaymentState;
 use monitor::snapshot::Snapshot;
-use monitor::survey::{Share, Split};
+use monitor::survey::{PaymentStateBreakdown, PaymentTally};
 
-impl Story {
-    pub(super) fn states(&mut self, world: &World, snapshot: &Snapshot, split: &Split) {
+impl OverviewSummaryBuilder {
+    pub(super) fn add_payment_state_table(
+        &mut self,
+        world: &ConsoleData,
+        snapshot: &Snapshot,
+        split: &PaymentStateBreakdown,
+    ) {
         let is_asking = snapshot.survey.is_some() && split.unasked.count > 0;
         if split.shares.is_empty() && !is_asking {
             return;
@@ -27,51 +32,73 @@ impl Story {
             more if more > 0 && stuck > 0 => format!("and {more} more with no money at risk"),
             _ => String::new(),
         };
-        let title = format!("AT {}", provider_name(world).to_uppercase());
-        self.heading(&title, &note);
-        let unasked = (split.unasked.count > 0).then_some((Selection::Unasked, &split.unasked));
+        let title = format!("AT {}", common_provider_name(world).to_uppercase());
+        self.add_heading(&title, &note);
+        let unasked =
+            (split.unasked.count > 0).then_some((OverviewPaymentGroup::Unasked, &split.unasked));
         let known = split.shares.iter();
-        let lines: Vec<(Selection, &Share)> = known
-            .map(|(state, share)| (Selection::State(*state), share))
+        let lines: Vec<(OverviewPaymentGroup, &PaymentTally)> = known
+            .map(|(state, share)| (OverviewPaymentGroup::State(*state), share))
             .chain(unasked)
             .collect();
         let widths = lines.iter().map(|(_, share)| share.count.to_string().len());
         let digits = widths.fold(2, usize::max);
         for (selection, share) in lines {
             let label = match selection {
-                Selection::Unasked if is_asking => "still asking",
+                OverviewPaymentGroup::Unasked if is_asking => "still asking",
                 _ => selection.label(),
             };
             let line = Line::new(Role::Heading, format!("{:>digits$} ", share.count))
-                .and(role(&selection), format!("{label:<24}"))
-                .then(format!("   {}", share.money).replace(" + ", " · "));
-            self.wrapped(&line, digits + 1, Some(&Item::Payments(selection)));
+                .append_styled(
+                    style_for_payment_selection(&selection),
+                    format!("{label:<24}"),
+                )
+                .append_plain(format!("   {}", share.money).replace(" + ", " · "));
+            self.add_wrapped_line(
+                &line,
+                digits + 1,
+                Some(&OverviewLinkTarget::Payments(selection)),
+            );
         }
     }
 
-    /// Adds the open payments that put no money at risk, unless the table shows them.
-    pub(super) fn set_aside(&mut self, snapshot: &Snapshot, split: &Split) {
+    /// Adds the open payments that put no money at risk, unless the table of payment states shows them.
+    pub(super) fn add_payments_not_at_risk(
+        &mut self,
+        snapshot: &Snapshot,
+        split: &PaymentStateBreakdown,
+    ) {
         let Some(set_aside) = &snapshot.set_aside else {
             return;
         };
-        let counted: u64 = set_aside.counts().map(|(count, _)| count).sum();
+        let counted: u64 = set_aside.nonzero_counts().map(|(count, _)| count).sum();
         let shown = u64::try_from(split.without_risk).unwrap_or(u64::MAX);
         let sentence = match counted.saturating_sub(shown) {
             0 => None,
-            _ if shown == 0 => set_aside.sentence(),
+            _ if shown == 0 => set_aside.summary_sentence(),
             rest => Some(format!("Open and not at risk: {rest} others")),
         };
         if let Some(sentence) = sentence {
             let line = Line::new(Role::Info, format!(" i {sentence}"));
-            self.wrapped(&line, 3, Some(&Item::Payments(Selection::SetAside)));
+            self.add_wrapped_line(
+                &line,
+                3,
+                Some(&OverviewLinkTarget::Payments(
+                    OverviewPaymentGroup::SetAside,
+                )),
+            );
         }
     }
 }
 
-fn role(selection: &Selection) -> Role {
+fn style_for_payment_selection(selection: &OverviewPaymentGroup) -> Role {
     match selection {
-        Selection::State(state) if state.is_charged() => Role::Critical,
-        Selection::State(PaymentState::NotKnown) | Selection::Unasked => Role::Unknown,
-        Selection::State(_) | Selection::Cause(_) | Selection::SetAside => Role::Normal,
+        OverviewPaymentGroup::State(state) if state.is_charged() => Role::Critical,
+        OverviewPaymentGroup::State(PaymentState::NotKnown) | OverviewPaymentGroup::Unasked => {
+            Role::Unknown
+        }
+        OverviewPaymentGroup::State(_)
+        | OverviewPaymentGroup::Cause(_)
+        | OverviewPaymentGroup::SetAside => Role::Normal,
     }
 }

@@ -6,7 +6,7 @@ use payments::calibration::Calibration;
 use payments::calibration::probe::PaidRow;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
-use provider::{ExpectedMode, HttpProvider};
+use provider::{ExpectedLiveOrTestMode, HttpProvider};
 
 use super::{MADE, made, open, payment, serve, summary};
 
@@ -27,11 +27,14 @@ fn paid_row(number: u32, stored: &str) -> PaidRow {
 }
 
 async fn calibrate(provider: &HttpProvider, rows: &[PaidRow]) -> Calibration {
-    let mode = ExpectedMode {
+    let mode = ExpectedLiveOrTestMode {
         declared: None,
         assumed: None,
     };
-    provider.calibrate("shop", rows, mode).await.calibration
+    provider
+        .calibrate_on_paid_payments("shop", rows, mode)
+        .await
+        .calibration
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use payments::evidence::{Class, Evidence, UnknownId};
+use payments::evidence::{Class, Evidence, UnknownIdReason};
 use payments::ids::ProviderRef;
 
 use super::{MADE, look_up, open, payment, serve, summary};
@@ -27,7 +27,7 @@ fn assert_paid_by(evidence: &Evidence, charge: &str, stored: &str) {
     };
     assert_eq!(hit.provider_ref.as_str(), charge);
     assert_eq!((hit.class, hit.money.amount), (Class::Succeeded, 2000));
-    assert!(hit.is(&ProviderRef::new(stored)), "{hit:?}");
+    assert!(hit.is_known_by_id(&ProviderRef::new(stored)), "{hit:?}");
 }
 
 #[tokio::test]
@@ -227,8 +227,8 @@ async fn a_paypal_authorisation_leads_to_the_capture_that_a_refund_takes() {
 
     let forgotten = look_up("paypal", &payment(Some("O2")), &routes).await;
     assert!(matches!(
-        forgotten.unknown_id(),
-        Some(UnknownId::HiddenIfUnpaid(_))
+        forgotten.unknown_id_reason(),
+        Some(UnknownIdReason::HiddenIfUnpaid(_))
     ));
 }
 
@@ -264,7 +264,7 @@ async fn an_id_of_another_kind_is_named_and_not_sent() {
     let evidence = open("mollie", "", &server)
         .lookup(&payment(Some("sub_1")))
         .await;
-    let Some(UnknownId::OtherKind(why)) = evidence.unknown_id() else {
+    let Some(UnknownIdReason::OtherKind(why)) = evidence.unknown_id_reason() else {
         panic!("{evidence:?}");
     };
     assert!(why.contains("a subscription"), "{why}");

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use serde_json::json;
 
 use payments::evidence::Mode;
-use provider::{BUILT_IN, HttpProvider, built_in, read_adapter};
+use provider::{BUILT_IN_ADAPTERS, HttpProvider, built_in_adapter, read_adapter};
 
 use super::{SECRET, look_up, open, payment, serve};
 use crate::adapter::server::{self, Server};
@@ -83,7 +83,9 @@ async fn a_token_is_kept_until_the_provider_rejects_it() {
 #[test]
 fn a_second_credential_of_the_wrong_form_is_named_and_not_repeated() {
     for (name, advice) in [("momo", "PARTNER_CODE:ACCESS_KEY"), ("zalopay", "a number")] {
-        let adapter = built_in(name).unwrap().at("http://127.0.0.1:1");
+        let adapter = built_in_adapter(name)
+            .unwrap()
+            .with_base_address("http://127.0.0.1:1");
         let opened = HttpProvider::open(adapter, &|_| Some(SECRET.to_owned()), limits());
         let error = opened.unwrap_err().to_string();
         assert!(error.contains(advice) && !error.contains(SECRET), "{error}");
@@ -92,9 +94,9 @@ fn a_second_credential_of_the_wrong_form_is_named_and_not_repeated() {
 
 #[test]
 fn the_built_in_adapters_post_five_requests_and_a_file_cannot_add_one() {
-    let requests = BUILT_IN
+    let requests = BUILT_IN_ADAPTERS
         .iter()
-        .flat_map(|(name, _)| built_in(name).unwrap().requests());
+        .flat_map(|(name, _)| built_in_adapter(name).unwrap().possible_requests());
     let posts: Vec<String> = requests.filter(|one| !one.starts_with("GET ")).collect();
     assert_eq!(
         posts,
@@ -128,7 +130,7 @@ fn the_built_in_adapters_post_five_requests_and_a_file_cannot_add_one() {
 
 #[test]
 fn both_sandboxes_of_airwallex_are_in_test_mode() {
-    let addresses = built_in("airwallex").unwrap().mode_addresses;
+    let addresses = built_in_adapter("airwallex").unwrap().mode_addresses;
     for host in ["api-demo", "api.sandbox"] {
         let sandbox = (Mode::Test, format!("https://{host}.airwallex.com"));
         assert!(addresses.contains(&sandbox), "{host}");

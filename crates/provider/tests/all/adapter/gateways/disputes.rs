@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use payments::evidence::{Class, Evidence};
-use provider::built_in;
+use provider::built_in_adapter;
 
 use super::{MADE, look_up, open, payment, serve, summary};
 use crate::adapter::found;
@@ -162,7 +162,10 @@ async fn the_disputes_of_an_account_are_listed_once_for_many_charges() {
     let server = serve(&routes).await;
     let window = payment(None).window.unwrap();
     let provider = open("square", "", &server);
-    let pages = provider.charges_made(window.into()).await.unwrap();
+    let pages = provider
+        .list_next_charge_pages(window.into())
+        .await
+        .unwrap();
     let classes: Vec<Class> = pages.charges.iter().map(|one| one.class).collect();
     assert_eq!(
         classes,
@@ -177,7 +180,10 @@ async fn paystacks_list_by_time_sends_no_request_for_each_charge() {
     let server = serve(&[("/transaction?", 200, page)]).await;
     let window = payment(None).window.unwrap();
     let provider = open("paystack", "", &server);
-    let pages = provider.charges_made(window.into()).await.unwrap();
+    let pages = provider
+        .list_next_charge_pages(window.into())
+        .await
+        .unwrap();
     assert_eq!((pages.charges.len(), server.seen().len()), (1, 1));
 }
 
@@ -206,7 +212,7 @@ async fn a_mercado_pago_chargeback_returned_the_money_only_once_it_is_settled() 
 #[test]
 fn an_adapter_that_cannot_see_open_disputes_says_so() {
     for name in ["mollie", "midtrans", "xendit", "vnpay", "momo", "zalopay"] {
-        let caveat = built_in(name).unwrap().caveats.paid.unwrap();
+        let caveat = built_in_adapter(name).unwrap().caveats.paid.unwrap();
         assert!(caveat.contains("dispute"), "{name}");
     }
 }

@@ -85,7 +85,10 @@ async fn a_paypal_order_is_judged_by_its_captures_refunds_and_disputes() {
         let evidence = look_up("paypal", &payment(Some("O1")), &routes).await;
         assert_eq!(summary(&evidence), expected, "{payments}");
         let charge = &found(&evidence)[0];
-        assert_eq!(charge.money.captured.is_some(), charge.class.moved_money());
+        assert_eq!(
+            charge.money.captured.is_some(),
+            charge.class.has_ever_moved_money()
+        );
     }
 }
 
@@ -259,7 +262,7 @@ fn vnpay(kind: &str, status: &str) -> Value {
     json!({
         "vnp_ResponseCode": "00", "vnp_TxnRef": "pay_1", "vnp_Amount": "200000", "vnp_PayDate": "20251130210000",
         "vnp_TransactionNo": "7", "vnp_TransactionType": kind, "vnp_TransactionStatus": status,
-        "vnp_SecureHash": payments::text::hex(&mac.finalize().into_bytes()),
+        "vnp_SecureHash": payments::text::encode_hex(&mac.finalize().into_bytes()),
     })
 }
 

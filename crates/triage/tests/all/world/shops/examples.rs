@@ -6,11 +6,11 @@ use super::shop::{ASKED, Access, Fate, Shop, VISIT};
 use payments::evidence::{Class, DisputeState, LookupOutcome, Observed, Refund, RefundState};
 use payments::ids::{ProviderName, ProviderRef};
 use payments::payment::PaymentStatus;
-use payments::samples::{self, ago};
+use payments::samples::{self, seconds_before_sample_now};
 use payments::time::Seconds;
-use triage::case::{Case, LookupResult, NearbyOrder, file};
-use triage::inquiry::{KeyFile, lookup_summary};
-use triage::verdict::{Cause, Confidence, Next, Triage, Verdict};
+use triage::case::{Case, NearbyCustomerOrder, ProviderLookupResult, file};
+use triage::inquiry::{KeyRecordAndLookups, summarise_provider_lookups};
+use triage::verdict::{Cause, Confidence, Next, SupportCaseVerdict, Verdict};
 
 /// A calibrated shop with one order of this fate.
 fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {
@@ -22,7 +22,7 @@ fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {
 }
 
 /// The answer after the only charge of the look-up was changed.
-fn with_charge(shop: &Shop, change: impl FnOnce(&mut Observed)) -> Triage {
+fn with_charge(shop: &Shop, change: impl FnOnce(&mut Observed)) -> SupportCaseVerdict {
     let mut operations = shop.operations(ASKED);
     let LookupOutcome::Found { observed, .. } = &mut operations[0].evidence[0].outcome else {
         panic!("the look-up found nothing");
@@ -32,7 +32,7 @@ fn with_charge(shop: &Shop, change: impl FnOnce(&mut Observed)) -> Triage {
 }
 
 #[track_caller]
-fn assert_says(triage: &Triage, verdict: Verdict, next: Next, words: &str) {
+fn assert_says(triage: &SupportCaseVerdict, verdict: Verdict, next: Next, words: &str) {
     assert_eq!(
         (triage.verdict, triage.next),
         (verdict, next),
@@ -42,7 +42,7 @@ fn assert_says(triage: &Triage, verdict: Verdict, next: Next, words: &str) {
 }
 
 #[track_caller]
-fn assert_claims_nothing(case: &Case, triage: &Triage) {
+fn assert_claims_nothing(case: &Case, triage: &SupportCaseVerdict) {
     let text = reply(case, triage);
     assert!(text.contains("We cannot yet say"), "{text}");
 }
@@ -59,9 +59,13 @@ fn an_unattributed_charge_is_listed_and_blocks_no_second_charge() {
     assert_eq!(triage.charges, [ProviderRef::new("pi_1")]);
     assert_claims_nothing(&case, &triage);
 
-    let exported = triage::bundle::parse(&file::to_json(&case).unwrap()).unwrap();
+    let exported =
+        triage::bundle::parse_evidence_bundle(&file::case_to_masked_json(&case).unwrap()).unwrap();
     assert_eq!(exported.passed_over, Vec::<String>::new());
-    assert_eq!(triage::verdict::judge(&exported.case), triage);
+    assert_eq!(
+        triage::verdict::decide_support_case_verdict(&exported.case),
+        triage
+    );
 }
 
 #[test]
@@ -145,7 +149,7 @@ fn a_paid_row_without_money_is_stated_plainly() {
         with_charge(&paid, |charge| {
             charge.class = class;
             charge.money.captured = Some(0);
-            charge.details.hold_expires_at = Some(Seconds(7_200).after(samples::now()));
+            charge.details.hold_expires_at = Some(Seconds(7_200).after(samples::sample_now()));
         })
     };
     assert_says(
@@ -193,7 +197,7 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
         provider_ref: Some(ProviderRef::new(id)),
         amount: Some(1_000),
         state: RefundState::Succeeded,
-        created_at: Some(ago(seconds_ago)),
+        created_at: Some(seconds_before_sample_now(seconds_ago)),
     };
     let repeated = with_charge(&paid, |charge| {
         charge.money.refunded = Some(2_000);
@@ -215,9 +219,9 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
         shop.add_order(Fate::Paid, 4_900, VISIT);
         shop.add_order(fate, 4_900, VISIT + 180);
         let mut read = shop.read(ASKED);
-        read.nearby = vec![NearbyOrder {
+        read.nearby = vec![NearbyCustomerOrder {
             payment: shop.read(1).payments.unwrap().remove(0),
-            ..NearbyOrder::default()
+            ..NearbyCustomerOrder::default()
         }];
         let operations: Vec<Operation> = [ASKED, 1]
             .into_iter()
@@ -298,29 +302,34 @@ fn only_a_complete_look_up_after_the_last_possible_attempt_counts_as_proof() {
         let mut operations = shop.operations(ASKED);
         operations[0].detail.record.lease.until = Some(lease_until);
         let (case, _) = judge(&shop.read(ASKED), &operations);
-        let key = KeyFile {
+        let key = KeyRecordAndLookups {
             id: &operations[0].detail.record.id,
             detail: Some(&operations[0].detail),
             evidence: &operations[0].evidence,
         };
-        let summary = lookup_summary(&case, &[key], &samples::context());
+        let summary =
+            summarise_provider_lookups(&case, &[key], &samples::sample_operator_context());
         (summary.outcome, summary.counts_as_proof)
     };
-    let long_ago = ago(VISIT);
+    let long_ago = seconds_before_sample_now(VISIT);
     assert_eq!(
         summary(Fate::NeverSent, Access::Right, long_ago),
-        (LookupResult::NotFound, true)
+        (ProviderLookupResult::NotFound, true)
     );
     assert_eq!(
-        summary(Fate::NeverSent, Access::Right, ago(30)),
-        (LookupResult::NotFound, false)
+        summary(
+            Fate::NeverSent,
+            Access::Right,
+            seconds_before_sample_now(30)
+        ),
+        (ProviderLookupResult::NotFound, false)
     );
     assert_eq!(
         summary(Fate::NeverSent, Access::TestKey, long_ago),
-        (LookupResult::NotFound, false)
+        (ProviderLookupResult::NotFound, false)
     );
     assert_eq!(
         summary(Fate::Stuck, Access::Right, long_ago),
-        (LookupResult::Found, false)
+        (ProviderLookupResult::Found, false)
     );
 }

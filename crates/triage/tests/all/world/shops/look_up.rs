@@ -1,20 +1,20 @@
 //! What the database and a look-up show of a shop.
 
 use super::shop::{ASKED, Access, Charge, Row, Shop, VISIT};
-use payments::calibration::{Calibration, learn_link};
+use payments::calibration::{Calibration, detect_field_holding_our_id};
 use payments::evidence::{
-    Absence, ChargeDetails, Class, Evidence, FoundBy, LookupOutcome, Observed, ObservedMoney,
-    StoredBy,
+    Absence, ChargeAmounts, ChargeDetails, ChargeMatchBasis, Class, Evidence, LookupOutcome,
+    Observed, RowStoringChargeId,
 };
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
-use payments::links::LinkFields;
+use payments::links::ChargeMetadataFields;
 use payments::money::Money;
 use payments::payment::PaymentStatus;
-use payments::record::{Lease, Record, RecordDetail, RecordStatus, Sibling};
-use payments::samples::{self, ago};
-use triage::case::{Case, OrderPaid, PaymentRow};
-use triage::inquiry::{KeyFile, answer};
-use triage::verdict::Triage;
+use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment};
+use payments::samples::{self, seconds_before_sample_now};
+use triage::case::{Case, PaymentRow, PaymentsAllowedPerOrder};
+use triage::inquiry::{KeyRecordAndLookups, answer_support_question};
+use triage::verdict::SupportCaseVerdict;
 
 pub(super) fn order_id(order: usize) -> OrderId {
     OrderId::new(format!("SO-{}", 1_000 + order))
@@ -31,22 +31,22 @@ pub(super) struct Operation {
 }
 
 /// Judges `read` with these operations.
-pub(super) fn judge(read: &Case, operations: &[Operation]) -> (Case, Triage) {
-    let keys = operations.iter().map(|operation| KeyFile {
+pub(super) fn judge(read: &Case, operations: &[Operation]) -> (Case, SupportCaseVerdict) {
+    let keys = operations.iter().map(|operation| KeyRecordAndLookups {
         id: &operation.detail.record.id,
         detail: Some(&operation.detail),
         evidence: &operation.evidence,
     });
-    answer(
+    answer_support_question(
         read,
         &keys.collect::<Vec<_>>(),
-        &samples::context(),
-        samples::now(),
+        &samples::sample_operator_context(),
+        samples::sample_now(),
     )
 }
 
 impl Shop {
-    pub(super) fn answer(&self) -> (Case, Triage) {
+    pub(super) fn answer(&self) -> (Case, SupportCaseVerdict) {
         judge(&self.read(ASKED), &self.operations(ASKED))
     }
 
@@ -61,17 +61,17 @@ impl Shop {
             currency: Some("EUR".to_owned()),
             provider: Some(ProviderName::new("acme")),
             provider_ref: self.stored(row),
-            created_at: Some(ago(row.ago)),
-            updated_at: Some(ago(row.ago)),
+            created_at: Some(seconds_before_sample_now(row.ago)),
+            updated_at: Some(seconds_before_sample_now(row.ago)),
             timed_out: Some(false),
             ..PaymentRow::default()
         });
         let mut case = Case {
-            order_paid: Some(OrderPaid::Once),
+            order_paid: Some(PaymentsAllowedPerOrder::Once),
             payments: Some(rows.collect()),
             ..Case::default()
         };
-        case.not_asked = case.keys().into_iter().collect();
+        case.not_asked = case.idempotency_keys().into_iter().collect();
         case.found = case.not_asked.iter().take(1).cloned().collect();
         case
     }
@@ -97,7 +97,7 @@ impl Shop {
 
     fn detail(&self, index: usize, row: &Row) -> RecordDetail {
         let siblings = self.rows_of(row.order).filter(|(other, _)| *other != index);
-        let siblings = siblings.map(|(other, row)| Sibling {
+        let siblings = siblings.map(|(other, row)| SiblingPayment {
             payment: payment_id(other),
             status: row.status.clone(),
             money: Some(Money::new(row.amount, "EUR")),
@@ -105,7 +105,7 @@ impl Shop {
             scope: Scope::new("payment"),
             key: Key::new(payment_id(other).as_str()),
         });
-        let sample = samples::stuck();
+        let sample = samples::stuck_record_detail();
         RecordDetail {
             record: Record {
                 id: RecordId::new("payment", payment_id(index).as_str()),
@@ -125,9 +125,9 @@ impl Shop {
                 attempt: None,
                 provider_ref: self.stored(row),
                 money: Some(Money::new(row.amount, "EUR")),
-                first_key_use: Some(ago(row.ago)),
-                created_at: ago(row.ago),
-                changed_at: ago(row.ago),
+                first_key_use: Some(seconds_before_sample_now(row.ago)),
+                created_at: seconds_before_sample_now(row.ago),
+                changed_at: seconds_before_sample_now(row.ago),
                 ..sample.record.clone()
             },
             provider_key: None,
@@ -165,17 +165,18 @@ impl Shop {
             .map(|row| order_id(row.order).to_string())
             .collect();
         let metadata = |order: &String| {
-            LinkFields::from([
+            ChargeMetadataFields::from([
                 (format!("metadata.{key}"), order.clone()),
                 ("metadata.event".to_owned(), "1".to_owned()),
             ])
         };
-        let fields: Vec<LinkFields> = orders.iter().map(metadata).collect();
+        let fields: Vec<ChargeMetadataFields> = orders.iter().map(metadata).collect();
         let samples: Vec<_> = fields
             .iter()
             .zip(orders.iter().map(String::as_str))
             .collect();
-        key == "order_id" || learn_link(&samples) == Some(format!("metadata.{key}"))
+        key == "order_id"
+            || detect_field_holding_our_id(&samples) == Some(format!("metadata.{key}"))
     }
 
     /// The order that an id ties a charge to.
@@ -193,7 +194,7 @@ impl Shop {
             let is_ruled_out =
                 self.has_provider_customers && has_own && charge.order != Some(ASKED);
             self.known_order(index).is_none()
-                && charge.class.moved_money()
+                && charge.class.has_ever_moved_money()
                 && charge.amount == self.rows[0].amount
                 && charge.ago.abs_diff(VISIT) < 3_600
                 && !is_ruled_out
@@ -224,12 +225,12 @@ impl Shop {
                 others: Absence::Consistent,
             }
         };
-        samples::asked(1, outcome).with_calibration(self.calibration())
+        samples::lookup_with_outcome(1, outcome).with_calibration(self.calibration())
     }
 
     fn observed(&self, index: usize) -> Observed {
         let charge = &self.charges[index];
-        let captured = if charge.class.moved_money() {
+        let captured = if charge.class.has_ever_moved_money() {
             charge.amount
         } else {
             0
@@ -239,7 +240,7 @@ impl Shop {
             .iter()
             .enumerate()
             .filter(|(_, row)| row.charge == Some(index));
-        let stored_by = storing.map(|(payment, row)| StoredBy {
+        let stored_by = storing.map(|(payment, row)| RowStoringChargeId {
             payment: payment_id(payment),
             order: Some(order_id(row.order)),
         });
@@ -249,7 +250,7 @@ impl Shop {
             reference: None,
             order: charge.order.filter(|_| self.has_link()).map(order_id),
             provider_key: None,
-            money: ObservedMoney {
+            money: ChargeAmounts {
                 amount: charge.amount,
                 captured: Some(captured),
                 refunded: Some(if charge.class == Class::Reversed {
@@ -259,7 +260,7 @@ impl Shop {
                 }),
                 currency: "EUR".to_owned(),
             },
-            created_at: Some(ago(charge.ago)),
+            created_at: Some(seconds_before_sample_now(charge.ago)),
             details: ChargeDetails {
                 customer: self
                     .has_provider_customers
@@ -269,10 +270,10 @@ impl Shop {
                 stored_by: stored_by.collect(),
                 found_by: self
                     .known_order(index)
-                    .map_or(FoundBy::AmountAndTime, |_| FoundBy::Id),
+                    .map_or(ChargeMatchBasis::AmountAndTime, |_| ChargeMatchBasis::Id),
                 ..ChargeDetails::default()
             },
-            ..samples::hit(&charge.id, charge.class)
+            ..samples::charge_of_sample_payment(&charge.id, charge.class)
         }
     }
 }
