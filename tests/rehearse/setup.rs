@@ -250,6 +250,7 @@ async fn init_links_through_the_stored_request_and_keeps_a_copied_time() {
     let text = configuration(&shop.place);
     assert_eq!(ran.code, 0, "{ran:?}\n{text}");
     assert_has_lines(&text, r#"record = { payment_id = "id" }"#);
+    assert!(!ran.output.contains("(SELECT "), "{ran:?}");
     assert_eq!(plan(&shop)["steps"][0]["step"], "adopt");
 
     let wrong = text.replace("{payment.created_at}", "{now}");

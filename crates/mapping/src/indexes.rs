@@ -212,7 +212,9 @@ async fn missing_indexes_by_explain(
             })
         })
         .collect();
-    if columns.is_empty() {
+    // PostgreSQL cannot index a subquery.
+    let has_subquery = |sql: &String| sql.to_uppercase().contains("(SELECT ");
+    if columns.is_empty() || columns.iter().any(has_subquery) {
         return Ok(Vec::new());
     }
     let only = (!need.states.is_empty()).then(|| bound.any_state_condition(need.states));

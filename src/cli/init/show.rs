@@ -175,6 +175,9 @@ pub fn describe_record_payment_join(proposal: &Proposal) -> Option<String> {
         .iter()
         .map(|(role, columns)| {
             let on_record = format_mapped_field_source(&records.get(role)?.source);
+            if on_record.starts_with("(SELECT ") {
+                return Some("the order that the stored request names".to_owned());
+            }
             let built = proposal
                 .payments
                 .as_ref()?
