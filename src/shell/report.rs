@@ -110,6 +110,26 @@ fn masked_order_or_record_id(
     masks.mask_personal_data_in_id(&name).into_owned()
 }
 
+/// Names what the report lists although it does not keep the incident open.
+fn add_uncounted_sentence(page: &mut ExportDocument, report: &IncidentReport) {
+    let uncharged = report
+        .payments
+        .iter()
+        .filter(|one| one.is_set_aside && one.outcome.is_open_and_uncharged());
+    let counts = [
+        (uncharged.count(), "open payments without a charge"),
+        (report.earlier.len(), "findings from before the incident"),
+    ];
+    let counts: Vec<String> = counts
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, what)| format!("{what}: {count}"))
+        .collect();
+    if !counts.is_empty() {
+        page.add_paragraph(format!("Also listed ({}).", counts.join("; ")));
+    }
+}
+
 /// Adds to the page the period that the report covers, and when the incident began and ended.
 fn add_incident_times(page: &mut ExportDocument, report: &IncidentReport) {
     page.add_labelled_value(
@@ -182,6 +202,7 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
         .unwrap_or_default();
     let mut page = ExportDocument::new(format!("Incident report{ticket}: {}", report.environment));
     page.add_paragraph(incident_status_sentence(report));
+    add_uncounted_sentence(&mut page, report);
     add_incident_times(&mut page, report);
     let outcomes = report.totals_by_outcome().into_iter();
     let outcomes = outcomes.map(|(outcome, share)| {

@@ -265,7 +265,14 @@ fn add_reconciliation_findings(
                 finding.charge, finding.provider, finding.detail
             );
             if finding.at < start {
-                report.earlier.push(sentence);
+                let owed = finding
+                    .money
+                    .as_ref()
+                    .filter(|_| finding.kind == FindingKind::ChargedTwice);
+                report.earlier.push(match owed {
+                    Some(money) => format!("{sentence} A refund of {money} may be owed."),
+                    None => sentence,
+                });
                 continue;
             }
             ids.extend(finding.record.clone());

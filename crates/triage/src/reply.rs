@@ -209,7 +209,7 @@ fn amount_for_reply(case: &Case, triage: &SupportCaseVerdict) -> Option<Money> {
 /// Returns the message from support to the payments on-call engineer, if the next action is that engineer's.
 pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String> {
     let request = match triage.next {
-        Next::RefundOne => "Please refund the charge too many",
+        Next::RefundOne => "Please refund the extra charge",
         Next::Resume => "Please resume the payment",
         Next::Escalate => "Please look into it",
         Next::TellCustomer | Next::Lookup | Next::Wait => return None,

@@ -42,7 +42,7 @@ fn next_step_is_printed_last() {
     let last = message.lines().last().unwrap();
     assert_eq!(
         last,
-        "Next step: mark as paid (adopt), no new charge: ch_1 EUR 128.40."
+        "Next step: mark as paid, no new charge: ch_1 EUR 128.40."
     );
     assert!(
         message.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"),

@@ -107,8 +107,7 @@ impl BulkPlanDialog {
                     "starts"
                 };
                 let shown = Line::new(Role::Phrase, format!("   {}", phrase.display_text()));
-                let asks =
-                    "To confirm, type the environment, the number of payments and the totals:";
+                let asks = "To confirm, type this line:";
                 [
                     self.totals_lines(),
                     steps
@@ -231,7 +230,10 @@ impl BulkPlanDialog {
             .status_count_lines()
             .into_iter()
             .filter(|_| has_problems);
-        [bar, note].into_iter().chain(tally).collect()
+        let start = (self.progress.done == 0)
+            .then(|| Line::plain("The rows and their charges are read again first."));
+        let lines = std::iter::once(bar).chain(start).chain([note]);
+        lines.chain(tally).collect()
     }
 
     fn status_count_lines(&self) -> Vec<Line> {

@@ -6,7 +6,7 @@ use crate::ui::{Line, Role};
 use crate::world::open_payments::OverviewPaymentGroup;
 use crate::world::{ConsoleData, WriteMode};
 use guard::action::recovery_step_label;
-use guard::approval::ApprovalRequest;
+use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::payment_state::PaymentState;
 use monitor::approvals;
 use monitor::survey::PaymentStateBreakdown;
@@ -84,11 +84,21 @@ pub fn suggest_next_action(
         let what = "wait for the approver of your plan, and then press F to run it";
         return Some(SuggestedAction::without_key(what.to_owned()));
     }
+    let is_running = |request: &&ApprovalRequest| {
+        request.state == ApprovalState::Approved
+            && approvals::group_plan_id(request).is_some()
+            && !request.is_from_current_operator(&world.setup.context)
+    };
+    let mut recent = snapshot.approvals.value().into_iter().flatten();
+    if let Some(request) = recent.find(is_running) {
+        let what = format!("wait while {} runs the approved plan", request.operator);
+        return Some(SuggestedAction::without_key(what));
+    }
     let step = suggest_resuming_payments(world, split)
         .or_else(|| suggest_manual_decision(world))
         .or_else(|| suggest_provider_lookup(world, split));
     Some(step.unwrap_or_else(|| {
-        let what = "write the incident report; what is left is escalated or waiting";
+        let what = "write the incident report; the stuck ones are escalated or waiting";
         SuggestedAction::with_key("e", what.to_owned(), "")
     }))
 }

@@ -501,6 +501,14 @@ pub fn next_recovery_step_lines(world: &ConsoleData, id: &RecordId, now: Now) ->
         None if let Some(next) = unconfirmed_recovery_step_text(world, id, &step) => {
             vec![lead(next)]
         }
+        None if let Step::Refuse(refusal) = &step
+            && world.is_escalated(id) =>
+        {
+            let why = &refusal.why;
+            vec![lead(format!(
+                "nothing here, because it is escalated. {why}"
+            ))]
+        }
         None => recovery_step_instruction_lines(step, world.database_time_for_ages(now), lead),
     };
     lines.extend(decision::application_instruction_lines(world, id, now));
@@ -602,10 +610,17 @@ fn recovery_step_instruction_lines(
                 .into(),
         )],
         Step::NothingToDo => vec![lead("nothing to do.".into())],
-        Step::Refuse(refusal) => vec![
-            lead(format!("not possible here: {}", refusal.why)),
-            Line::plain(format!("         {}", refusal.way_out)),
-        ],
+        Step::Refuse(refusal) => {
+            let keys = if refusal.way_out.starts_with("Escalate") {
+                " Press a, then h."
+            } else {
+                ""
+            };
+            vec![
+                lead(format!("not possible here: {}", refusal.why)),
+                Line::plain(format!("         {}{keys}", refusal.way_out)),
+            ]
+        }
     }
 }
 
