@@ -2,24 +2,29 @@
 
 use std::future::{Ready, ready};
 
-use console::world::lesson::Practice;
+use console::world::lesson::PracticeDrillCatalogue;
 
-use crate::cli::args::{Common, DemoArgs};
+use crate::cli::args::{CommonArgs, DemoArgs};
 use crate::cli::out::{CommandResult, Failure, Out};
-use pgconnect::Variable;
+use pgconnect::EnvVarReader;
 
 /// The message that says how to get a build with the demo.
 const DEMO_MISSING_MESSAGE: &str = "This is a production build of unstuck, which does not include the demo. Install the package \
  unstuck-demo, or run `cargo run --release -- demo` in the source tree.";
 
 /// Reports that this build has no demo.
-pub fn run(_: &DemoArgs, _: &Common, _: Variable<'_>, _: &mut Out<'_>) -> Ready<CommandResult> {
+pub fn run(
+    _: &DemoArgs,
+    _: &CommonArgs,
+    _: EnvVarReader<'_>,
+    _: &mut Out<'_>,
+) -> Ready<CommandResult> {
     ready(Err(Failure::not_known(DEMO_MISSING_MESSAGE)))
 }
 
 /// Returns an empty list of drills.
-pub fn available_drills() -> Practice {
-    Practice::default()
+pub fn available_drills() -> PracticeDrillCatalogue {
+    PracticeDrillCatalogue::default()
 }
 
 /// Replaces `unstuck lab` in a build that has no demo.
