@@ -4,6 +4,7 @@
 use crate::ask_provider::EvidenceFreshness;
 use std::collections::BTreeSet;
 
+use guard::payment_state::PaymentState;
 use guard::record_facts::RecordWithHistory;
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, IncidentReport, RefundOwed, group_operator_actions,
@@ -213,6 +214,17 @@ async fn add_declined_and_abandoned(
     add_looked_up_payments(session, &ids, report).await?;
     for one in &mut report.payments {
         one.is_set_aside = ids.contains(&one.record.id);
+    }
+    // A charge that is still processing, such as a bank debit, is no part of the incident.
+    let count = report.payments.len();
+    report.payments.retain(|one| {
+        !one.is_set_aside || one.outcome != AffectedPaymentOutcome::Open(PaymentState::NotKnown)
+    });
+    let left_out = count - report.payments.len();
+    if left_out > 0 {
+        report.limits.push(format!(
+            "Payments that live reconciliation found not at risk, and that have no final result at the provider yet, are not included ({left_out})."
+        ));
     }
     Ok(())
 }
