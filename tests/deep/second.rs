@@ -148,7 +148,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
 #[track_caller]
 fn open_the_request(pty: &mut Pty, hash: &str) {
     pty.press(Key::Char('1'));
-    pty.wait_for("plan is waiting for approval");
+    pty.wait_for("8 Log 1");
     pty.press(Key::Char(':'));
     pty.type_text(&format!("approve {hash}"));
     pty.press(Key::Enter);
@@ -435,7 +435,9 @@ async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
             kim.press(Key::Char('8'));
             kim.press(Key::Char('R'));
             kim.wait_quiet(Duration::from_millis(300));
-            if kim.screen().contains("!! au_") {
+            let screen = kim.screen();
+            let mut rows = screen.lines();
+            if rows.any(|row| row.contains("!! ") && row.contains("mark as paid")) {
                 break;
             }
             std::thread::sleep(Duration::from_secs(1));

@@ -294,7 +294,7 @@ fn timeless(screen: &str) -> String {
         (r"\d\d:\d\d(:\d\d(\.\d+)?)?Z?", "T"),
         (r"\+?\b\d+(\.\d+)?(ms|s|m|h|d)(\d+(s|m))?\b", "A"),
         (
-            r"\bdata \d+ s old|\(\d+ s\)|\b\d+ s earlier|just before",
+            r"\bdata \d+ s old|\(\d+ (s|min)\)|\b\d+ (s|min) earlier|just before",
             "A",
         ),
         (r"unstuck_lab_\w+", "D"),

@@ -77,6 +77,10 @@ fn play(name: &str) -> Played {
     let mut pty = place.at_home(Launch::unstuck(&words)).size(160, 40).start();
     wait_for_console(&mut pty);
     let mut played = Played::default();
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a drill that is never solved has to end the test"
+    )]
     let started = Instant::now();
     loop {
         thread::sleep(READING);
