@@ -27,6 +27,7 @@ use payments::live::{
     ReconciliationStep, RemainingReconciliationWork,
 };
 use payments::time::{self, Instant, Seconds};
+pub(crate) use recheck::OpenPaymentsWithFindings;
 pub use steps::MAX_PAGES_PER_WINDOW;
 use steps::{INITIAL_ROWS_PER_COMPARISON, MAX_ROWS_PER_COMPARISON, ReconciliationWorker};
 pub(crate) use storage::ReconciliationStorage;
@@ -37,6 +38,7 @@ mod by_row;
 mod databases;
 mod feed;
 mod listing;
+mod recheck;
 mod steps;
 mod storage;
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 
-use super::live::ReconciliationFeedWatcher;
+use super::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
 use super::survey::BackgroundLookUpFeed;
@@ -27,8 +27,8 @@ const MAX_FULL_RULE_CHECK_STEPS: usize = 400;
 /// Selects how much a snapshot contains, and therefore how long it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SnapshotDepth {
-    /// Polls the database once, and adds whatever the background sources have reported so far,
-    /// without waiting for them.
+    /// Polls the database once, and adds whatever the background sources have reported so far. It waits
+    /// only for the short recheck of a finding whose payment has just been resolved.
     Latest,
     /// Polls the database and waits for live reconciliation. Recent changes and HTTP response
     /// counts from outside the database are left out.
@@ -79,6 +79,7 @@ pub struct Observer {
     sources: ExternalDataSources,
     survey: Option<BackgroundLookUpFeed>,
     details: Option<ScreenDetailsFeed>,
+    open_with_findings: OpenPaymentsWithFindings,
     progress: Mutex<Option<(SnapshotStage, PollResult)>>,
 }
 
@@ -89,6 +90,7 @@ impl Observer {
             sources,
             survey: None,
             details: None,
+            open_with_findings: OpenPaymentsWithFindings::default(),
             progress: Mutex::default(),
         }
     }
@@ -140,8 +142,12 @@ impl Observer {
         match depth {
             SnapshotDepth::Latest => {
                 let mut snapshot = self.store.poll().await?;
+                self.open_with_findings
+                    .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
+                    .await;
                 self.sources
                     .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::HoldsSoFar);
+                self.open_with_findings.remember_from_snapshot(&snapshot);
                 if let Some(details) = &self.details {
                     details.add_to_snapshot(&mut snapshot);
                 }

@@ -35,7 +35,7 @@ pub struct PgStore {
     pub(super) background_connection: Mutex<Option<ReadOnlyConnection>>,
     pub(super) operations: std::sync::Mutex<DiscoveredIdsByRecord>,
     pub(super) rewound: std::sync::Mutex<Box<SimulatedCrashState>>,
-    /// Signals each change or acknowledgement that was sent from here.
+    /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
     pub(super) writes: watch::Sender<()>,
     /// The lock that is held while the database is inspected, so that tasks which need an inspection at the same time
     /// share one.
@@ -435,9 +435,15 @@ impl PgStore {
             .await
     }
 
-    /// Returns a receiver that is notified whenever a change or an acknowledgement is sent through this store.
+    /// Returns a receiver that is notified whenever a change or an acknowledgement is sent through this store, and
+    /// whenever [`Self::report_write_by_others`] is called.
     pub fn watch_writes(&self) -> watch::Receiver<()> {
         self.writes.subscribe()
+    }
+
+    /// Tells the receivers of [`Self::watch_writes`] that another console or the service has changed a payment.
+    pub fn report_write_by_others(&self) {
+        self.writes.send_replace(());
     }
 }
 

@@ -1,12 +1,13 @@
 //! Delivers the results of live reconciliation to each database's snapshots.
 
+use std::collections::HashSet;
 use std::future::pending;
 
 use futures_util::future::select_all;
 use tokio::sync::watch;
 
 use monitor::snapshot::Snapshot;
-use payments::ids::ProviderName;
+use payments::ids::{ProviderName, RecordId};
 use payments::live::{
     LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
     reconciliation_rule_reports,
@@ -86,6 +87,21 @@ impl ReconciliationFeed {
             };
             // If the task has panicked, its provider is reported as not started.
             let _ = one.published.wait_for(is_ready).await;
+        }
+    }
+
+    /// Waits until no finding of this database concerns one of these payments.
+    pub(crate) async fn wait_until_no_finding_for(&self, records: &HashSet<RecordId>) {
+        for mut one in self.subscriptions.iter().cloned() {
+            let has_none = |seen: &PublishedSummaries| {
+                let summary = seen.summaries.get(one.database).into_iter();
+                let findings = summary.flat_map(|summary| &summary.findings);
+                findings
+                    .filter_map(|finding| finding.record.as_ref())
+                    .all(|record| !records.contains(record))
+            };
+            // If the task has ended, its findings stay as they are.
+            let _ = one.published.wait_for(has_none).await;
         }
     }
 
