@@ -61,6 +61,14 @@ async fn the_result_says_what_was_not_compared() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_report_with_only_a_header_is_no_all_clear() {
+    let (_ground, place) = shop().await;
+    let (ran, result) = load(&place, "empty.csv", "ref,type,amount,currency,at,order\n");
+    assert_eq!((ran.code, &result["compared"]), (1, &json!(0)), "{ran:?}");
+    assert!(ran.complained.contains("NOT KNOWN"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_report_without_times_of_day_covers_its_whole_last_day() {
     let (_ground, place) = shop().await;
     let (_, result) = load(

@@ -257,3 +257,33 @@ async fn the_report_starts_at_the_incident_and_has_its_declines_deploys_and_cust
         "{mailing}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_report_leaves_out_a_bank_debit_that_is_still_processing() {
+    let (mut ground, stripe, place) = shop().await;
+    ground
+        .run(
+            "UPDATE shop.payments SET state = 'pending' WHERE id IN (12, 15);
+             UPDATE shop.payments SET intent = 'pi_unstored' WHERE id = 15",
+        )
+        .await;
+    let mut debit = intent("debit", 2_000, "processing");
+    debit["metadata"] = json!({"code": "KQ7B"});
+    stripe.set_objects(vec![
+        paid("card", 2_000, json!({"code": "KQ7A"})),
+        paid("other", 2_000, json!({"code": "KQ7C"})),
+        paid("third", 2_000, json!({"code": "KQ7F"})),
+        paid("unstored", 3_500, json!({"code": "KQ7E"})),
+        debit,
+    ]);
+
+    let ran = place.run(&["report", "--json"]);
+    let report: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let payments = report["payments"].as_array().unwrap().iter();
+    let orders: Vec<&Value> = payments.map(|one| &one["order_code"]).collect();
+    assert_eq!(orders, [&json!("KQ7E")], "{report:#}");
+    assert!(
+        ran.output.contains("no final result at the provider yet"),
+        "{report:#}"
+    );
+}
