@@ -2,14 +2,18 @@
 
 #![no_main]
 
-use settlement::amount::{Decimals, Mark, decimal};
+use settlement::amount::{DecimalMark, DecimalMarkEvidence, parse_decimal_amount};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
-    let mut decimals = Decimals::CommaSeparated;
-    decimals.learn(text);
+    let mut decimals = DecimalMarkEvidence::CommaSeparated;
+    decimals.update_from_amount_text(text);
     for currency in ["EUR", "VND", "KWD"] {
-        if let Ok(money) = decimal(text, currency, decimals) {
-            let again = decimal(&money.amount(), currency, Decimals::Given(Mark::Point));
+        if let Ok(money) = parse_decimal_amount(text, currency, decimals) {
+            let again = parse_decimal_amount(
+                &money.format_amount(),
+                currency,
+                DecimalMarkEvidence::Given(DecimalMark::Point),
+            );
             assert_eq!(again, Ok(money));
         }
     }

@@ -1,15 +1,15 @@
-//! What a date teaches about its own order never changes how it is read.
+//! A date that can be read is read the same after it has been used to infer the order of day and month.
 
 #![no_main]
 
-use settlement::time::{Dates};
+use settlement::time::ReportDateParser;
 
 libfuzzer_sys::fuzz_target!(|input: (&str, &str)| {
     let (text, zone) = input;
-    let mut dates = Dates::default();
-    let before = dates.instant(text, zone);
-    dates.learn(text);
+    let mut dates = ReportDateParser::default();
+    let before = dates.parse_timestamp(text, zone);
+    dates.narrow_date_order(text);
     if before.is_ok() {
-        assert_eq!(dates.instant(text, zone), before);
+        assert_eq!(dates.parse_timestamp(text, zone), before);
     }
 });

@@ -2,21 +2,22 @@
 
 #![no_main]
 
-use settlement::format::{FORMATS};
-use settlement::options::{Options};
-use settlement::report::{Report};
+use settlement::format::SETTLEMENT_REPORT_FORMATS;
+use settlement::options::Options;
+use settlement::report::SettlementReportFile;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, bytes).unwrap();
-    for format in FORMATS {
+    for format in SETTLEMENT_REPORT_FORMATS {
         let mut lines = 0;
-        let summary = Report::open(file.path(), format, &Options::default()).and_then(|report| {
-            report.read(&mut |_, _| {
-                lines += 1;
-                Ok(())
-            })
-        });
+        let summary = SettlementReportFile::open(file.path(), format, &Options::default())
+            .and_then(|report| {
+                report.read_lines(&mut |_, _| {
+                    lines += 1;
+                    Ok(())
+                })
+            });
         if let Ok(summary) = summary {
             assert_eq!(summary.lines, lines);
         }
